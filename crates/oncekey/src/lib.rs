@@ -1,1 +1,96 @@
-//! Executes each request once.
+//! Executes each request once, by committing its idempotency key in your own PostgreSQL transaction.
+//!
+//! A client that gets no response cannot know whether its order was placed. With oncekey, it sends the same
+//! `Idempotency-Key` header with every attempt. The key, your rows and the response commit together or not at all, so
+//! one attempt takes effect, and every retry gets its response.
+//!
+#![cfg_attr(all(feature = "axum", feature = "sqlx"), doc = "```no_run")]
+#![cfg_attr(not(all(feature = "axum", feature = "sqlx")), doc = "```ignore")]
+//! use axum::extract::{Extension, State};
+//! use axum::{Json, Router, http::StatusCode, response::Response, routing::post};
+//! use oncekey::Once;
+//! use oncekey::axum::Idempotent;
+//! use sqlx::PgPool;
+//!
+//! # #[derive(Clone)] struct User { id: i64 }
+//! async fn create_order(
+//!     Extension(user): Extension<User>, // From your authentication. Each user has their own keys.
+//!     State(once): State<Once<PgPool>>,
+//!     request: Idempotent<Json<String>>,
+//! ) -> Response {
+//!     request.run(&once, user.id, async |tx, Json(item)| {
+//!         let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id").bind(item);
+//!         let id: i64 = insert.fetch_one(tx).await.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+//!         Ok::<_, StatusCode>((StatusCode::CREATED, Json(id)))
+//!     }).await
+//! }
+//!
+//! async fn app(pool: PgPool) -> Result<Router, oncekey::Error> {
+//!     let once = Once::new(pool);
+//!     once.install().await?; // Creates oncekey's schema, unless it exists.
+//!     Ok(Router::new().route("/orders", post(create_order)).with_state(once))
+//! }
+//! ```
+//!
+//! [`Once::run`] does the same for a message from a queue.
+//!
+//! # What commits
+//!
+//! | The closure | Its writes | A retry |
+//! |---|---|---|
+//! | Returns `Ok` with a status below 400 | Commit | Gets a replay |
+//! | Returns `Ok` with the header `Oncekey-Outcome: completed`, as for a declined payment | Commit | Gets a replay |
+//! | Ends with 401, 403, 408, 425, 429 or a 5xx | Roll back | Runs again |
+//! | Ends with any other `Err` or 4xx, such as 404 or 409 | Roll back | Gets a replay |
+//! | Panics or is cancelled, or the process dies | Roll back | Runs again |
+//!
+//! So let a temporary failure, such as a database error, become a 5xx. As a 400 or a redirect, it would be replayed.
+//!
+//! A replay has the recorded status, headers and body, and `Idempotent-Replayed: true`. Cookies are not recorded. A
+//! duplicate of a running request waits for its response. The same key with another method, URL or body gets 409
+//! `key-reused`, and an unavailable database gives 503 `store-unavailable`.
+//!
+//! **Only the writes through `tx` happen once.** The closure itself can run again after a failure, and would repeat a
+//! write through the pool, an email or a call to a payment provider. Queue such work as a job in the same transaction,
+//! or protect that route with the layer in the crate `oncekey-tower` instead.
+//!
+//! # Features
+//!
+//! | Feature | Adds |
+//! |---|---|
+//! | `axum` | The extractor `oncekey::axum::Idempotent`, for axum 0.8 |
+//! | `actix-web` | The extractor `oncekey::actix_web::Idempotent`, for actix-web 4 |
+//! | `sqlx` | [`Database`] for sqlx 0.9. Leave it off with sqlx 0.8 or another library, and copy an adapter. |
+//!
+//! None is on by default. The library needs a Tokio runtime. It logs with `tracing`, and reports to the `metrics`
+//! recorder if you install one.
+
+// Without a framework, nothing calls the code for requests.
+#![cfg_attr(not(any(feature = "axum", feature = "actix-web")), allow(dead_code))]
+
+#[cfg(feature = "actix-web")]
+pub mod actix_web;
+#[cfg(feature = "axum")]
+pub mod axum;
+mod consumer;
+mod database;
+mod error;
+mod milestones;
+mod once;
+mod operation;
+mod request;
+mod scope;
+mod settings;
+mod settle;
+mod sql;
+#[cfg(feature = "sqlx")]
+mod sqlx;
+mod sweep;
+mod telemetry;
+mod waiters;
+
+pub use database::{Connection, Database};
+pub use error::Error;
+pub use once::Once;
+pub use scope::{Id, Scope};
+pub use settings::IsolationLevel;

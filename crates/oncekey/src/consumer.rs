@@ -1,0 +1,138 @@
+//! [`Once::run`], for queue consumers, jobs and other work that has no HTTP request.
+
+use std::sync::Arc;
+
+use http::header::CONTENT_TYPE;
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use oncekey_core::fingerprint::{Body, RequestParts};
+use oncekey_core::problem::Code;
+use oncekey_core::sql::SCOPE_SOURCE;
+use oncekey_core::{Identity, Key};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::database::{Connection, Database};
+use crate::error::Error;
+use crate::once::Once;
+use crate::operation::{Claim, Operation};
+use crate::scope::{self, Id, Scope};
+use crate::sql::NewRecord;
+
+/// The route that operators see in records and metrics.
+const ROUTE: &str = "once";
+
+/// No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+const SCOPE_PREFIX: &str = "[once] ";
+
+const INVALID_SCOPE: &str = "the scope must have 1 to 248 characters, and no control characters";
+const EMPTY_KEY: &str = "the key must not be empty";
+const INVALID_PAYLOAD: &str = "cannot serialize the payload as JSON, so it cannot be compared with a duplicate's";
+const INVALID_RESULT: &str = "cannot store the closure's result as JSON and read it back; return a simpler value";
+const LARGE_RESULT: &str = "the closure's result exceeds `max_response_size`; return an ID instead of the data";
+const OLD_RESULT: &str = "this key's work has already taken effect, but its stored result does not fit the closure's \
+    type; keep that type compatible for as long as `ttl`";
+const UNKNOWN: &str = "another client left this key with an unknown outcome; resolve it with `oncekey records resolve`";
+
+impl<D: Database> Once<D> {
+    /// Calls `work` in a transaction and returns its result, unless the key already has a result. Then it returns that.
+    ///
+    /// Use it for a message from a queue, a job or a webhook event. The writes through the closure's connection commit
+    /// together with the key and the result. Acknowledge the message after `Ok`.
+    ///
+    #[cfg_attr(feature = "sqlx", doc = "```")]
+    #[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
+    /// # type AppError = Box<dyn std::error::Error + Send + Sync>;
+    /// async fn bill(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, cents: i64) -> Result<i64, AppError> {
+    ///     once.run("invoices", message_id, cents, async |tx, cents| {
+    ///         let insert = sqlx::query_scalar("INSERT INTO invoices (cents) VALUES ($1) RETURNING id");
+    ///         Ok(insert.bind(cents).fetch_one(tx).await?)
+    ///     })
+    ///     .await
+    /// }
+    /// ```
+    ///
+    /// - `scope` is the kind of work, or the account that owns the key. These keys never collide with those of requests.
+    /// - `key` identifies the message, and can be any text that is not empty. It is kept for [`ttl`](Self::ttl), which
+    ///   must outlast the last redelivery.
+    /// - `payload` is what a duplicate must repeat, and `work` gets it back. It is compared as JSON, so it must not contain
+    ///   a `HashSet`, whose order varies. Only its hash is stored. What the closure captures is not compared.
+    /// - The result is stored as JSON, and every call gets a copy that was read from that JSON.
+    ///
+    /// # Errors
+    ///
+    /// An error of `work` rolls back and frees the key. The others are converted from an [`Error`], such as
+    /// [`Error::KeyReused`] for a different payload. Calling `run` again is safe after any of them.
+    ///
+    /// # Cancel safety
+    ///
+    /// Dropping the future rolls back, unless the commit has already been sent. Calling `run` again is safe either way.
+    pub async fn run<P, T, E>(
+        &self,
+        scope: impl Scope,
+        key: impl Id,
+        payload: P,
+        work: impl AsyncFnOnce(&mut Connection<D>, P) -> Result<T, E>,
+    ) -> Result<T, E>
+    where
+        P: Serialize,
+        T: Serialize + DeserializeOwned,
+        E: From<Error>,
+    {
+        let mut operation = Operation::new(self, Arc::from(ROUTE), self.identify(scope, key)?);
+        let json = serde_json::to_vec(&payload).map_err(|error| Error::usage_caused_by(INVALID_PAYLOAD, error))?;
+        let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
+        let body = Body::unencoded(&json);
+        let request = RequestParts { method: &Method::POST, path: "", query: None, headers: &headers, body: &body };
+
+        let mut transaction = match operation.claim(&request).await? {
+            Claim::Granted(transaction) => transaction,
+            Claim::Completed(recorded) => {
+                let result = serde_json::from_slice(recorded.body.as_deref().unwrap_or(b"null"));
+                return Ok(result.map_err(|error| Error::usage_caused_by(OLD_RESULT, error))?);
+            }
+            Claim::Refused(Code::KeyReused) => return Err(Error::KeyReused.into()),
+            Claim::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UNKNOWN).into()),
+            Claim::Refused(_) => return Err(Error::InProgress.into()),
+        };
+        let (json, result) = match work(&mut transaction, payload).await {
+            Ok(result) => self.encode_result(&result)?,
+            Err(error) => {
+                // If this fails, the connection is lost, which rolls back too.
+                _ = D::rollback(transaction).await;
+                return Err(error);
+            }
+        };
+        let header_lines = "content-type:application/json\n";
+        operation.commit(transaction, &NewRecord { status: StatusCode::OK, header_lines, body: Some(&json) }).await?;
+        Ok(result)
+    }
+
+    /// Derives the same identity as `once` in the Python package.
+    fn identify(&self, scope: impl Scope, key: impl Id) -> Result<Identity, Error> {
+        let scope = scope::encode(scope).ok_or(Error::usage(INVALID_SCOPE))?;
+        let scope = oncekey_core::Scope::new(SCOPE_SOURCE, &format!("{SCOPE_PREFIX}{scope}"));
+        let scope = scope.map_err(|_| Error::usage(INVALID_SCOPE))?;
+
+        let text = key.to_string();
+        // A key that the table cannot store is replaced by its hash. So is one that could imitate such a hash.
+        let key = match Key::from_decoded(&text) {
+            Ok(key) if !text.starts_with("sha256:") => key,
+            _ if text.is_empty() => return Err(Error::usage(EMPTY_KEY)),
+            _ => Key::from_decoded(&format!("sha256:text:{}", oncekey_core::Scope::digest(text.as_bytes())))
+                .expect("a hash in hexadecimal is a valid key"),
+        };
+        Ok(Identity::new(self.settings.namespace.clone(), scope, key))
+    }
+
+    /// Returns the JSON to store, and the result as a duplicate will read it. A result that no duplicate could read
+    /// thus fails before the commit.
+    fn encode_result<T: Serialize + DeserializeOwned>(&self, result: &T) -> Result<(Vec<u8>, T), Error> {
+        let invalid = |error| Error::usage_caused_by(INVALID_RESULT, error);
+        let json = serde_json::to_vec(result).map_err(invalid)?;
+        if json.len() as u64 > self.settings.recording.max_response_size {
+            return Err(Error::usage(LARGE_RESULT));
+        }
+        let copy = serde_json::from_slice(&json).map_err(invalid)?;
+        Ok((json, copy))
+    }
+}

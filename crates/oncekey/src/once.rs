@@ -1,0 +1,192 @@
+//! [`Once`] and its settings.
+
+use std::fmt::{self, Display};
+use std::str::FromStr;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use crate::database::{self, Database};
+use crate::error::Error;
+use crate::milestones::Milestones;
+use crate::settings::{IsolationLevel, Settings};
+use crate::sql::Statements;
+use crate::sweep::Sweeper;
+use crate::telemetry;
+use crate::waiters::Waiters;
+
+// The longest durations that the SQL functions accept.
+const MAX_TTL_DAYS: u64 = 36_000;
+const MAX_TIMEOUT_DAYS: u64 = 24;
+
+/// Runs each operation once, in a transaction of your pool.
+///
+/// Create one, and keep it in your application's state. It has nothing to start or to shut down, and cloning it is
+/// cheap. For a route that needs other settings, keep a changed clone:
+///
+#[cfg_attr(feature = "sqlx", doc = "```")]
+#[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
+/// # fn state(pool: sqlx::PgPool) {
+/// use oncekey::{IsolationLevel, Once};
+///
+/// let once = Once::new(pool);
+/// let transfers = once.clone().isolation_level(IsolationLevel::Serializable);
+/// let checkout_form = once.clone().key_from(["form:idempotency_key"]);
+/// # }
+/// ```
+///
+/// A method that changes a setting panics if the value is invalid, so that the mistake shows at startup.
+#[derive(Clone)]
+#[must_use]
+pub struct Once<D> {
+    pub(crate) database: D,
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) sql: Arc<Statements>,
+    pub(crate) shared: Arc<Shared>,
+}
+
+/// The state that the clones of a `Once` share, as long as they have the same schema and namespace.
+#[derive(Default)]
+pub(crate) struct Shared {
+    pub(crate) is_version_checked: AtomicBool,
+    pub(crate) waiters: Waiters,
+    pub(crate) sweeper: Sweeper,
+    pub(crate) milestones: Milestones,
+}
+
+impl<D: Database> Once<D> {
+    /// Creates a `Once` with the default settings. It does not connect, and needs no runtime yet.
+    pub fn new(pool: D) -> Self {
+        telemetry::declare_build();
+        let settings = Settings::default();
+        let sql = Arc::new(Statements::new(&settings));
+        Self { database: pool, settings: Arc::new(settings), sql, shared: Arc::default() }
+    }
+
+    /// Creates or upgrades oncekey's schema. It changes nothing if the schema is current, and several processes can
+    /// call it at once. Cancelling it rolls back.
+    ///
+    /// If your application's role may not create a schema, add the output of `oncekey migrate --print-sql` to your
+    /// migrations instead.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Database`] if the database is unavailable, or refuses the installation.
+    pub async fn install(&self) -> Result<(), Error> {
+        let install = async {
+            let mut transaction = database::begin(&self.database).await?;
+            // At a stricter level, the statement would not see what a concurrent installation has just committed.
+            D::query(&mut transaction, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", &[]).await?;
+            D::query(&mut transaction, &self.settings.schema.install_statement(), &[]).await?;
+            D::commit(transaction).await
+        };
+        install.await.map_err(Error::database::<D>)
+    }
+
+    /// Sets whether a POST or PATCH without a key gets 400 `key-missing`, which is the default.
+    ///
+    /// With `false`, such a request runs in a plain transaction, so older clients keep working but their retries can
+    /// repeat. PUT and DELETE never need a key, because they are idempotent by definition.
+    pub fn require_key(self, is_required: bool) -> Self {
+        self.change(|settings| settings.require_key = is_required)
+    }
+
+    /// Sets where a request's key is: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER`, or `body` for a hash
+    /// of the whole body. The default is `header:Idempotency-Key`.
+    ///
+    /// Several sources form one key together. They are not alternatives.
+    pub fn key_from<const N: usize>(self, sources: [&str; N]) -> Self {
+        const { assert!(N > 0, "key_from needs at least one source") };
+        self.change(|settings| settings.key_from = sources.map(|source| parse("key_from", source)).into())
+    }
+
+    /// Adds values that may differ in a retry, such as a timestamp or a CSRF token: JSON pointers like `/sent_at`,
+    /// `query:NAME` and `form:NAME`. Any other difference in the URL or the body makes it a different request.
+    pub fn fingerprint_ignore<const N: usize>(self, fields: [&str; N]) -> Self {
+        let fields = fields.map(|field| parse("fingerprint_ignore", field)).into();
+        self.change(|settings| settings.recipe = settings.recipe.clone().with_ignored(fields))
+    }
+
+    /// Sets the isolation level of the transaction. The default is that of the connection.
+    ///
+    /// A closure cannot set it, because the claim is the transaction's first query. If the commit has a serialization
+    /// failure, a request gets 503 `not-committed`, and its retry runs again.
+    pub fn isolation_level(self, level: IsolationLevel) -> Self {
+        self.change(|settings| settings.isolation_level = Some(level))
+    }
+
+    /// Sets how long a key and its result are kept. A later retry runs again. The default is 48 hours.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        self.change(|settings| settings.ttl = check_duration("ttl", ttl, MAX_TTL_DAYS))
+    }
+
+    /// Sets how long a duplicate waits for the call that holds its key, before it gets 409 `in-progress` or
+    /// [`Error::InProgress`]. It holds no connection meanwhile. The default is 10 seconds, and zero means no wait.
+    pub fn duplicate_wait(self, wait: Duration) -> Self {
+        self.change(|settings| settings.duplicate_wait = wait)
+    }
+
+    /// Sets how long the transaction may be idle between two statements before PostgreSQL ends it.
+    ///
+    /// A host that freezes, or loses its network, keeps its keys for this long. A shorter limit frees them sooner,
+    /// but fails a closure that waits longer for something else. The default is 10 minutes.
+    pub fn idle_timeout(self, timeout: Duration) -> Self {
+        self.change(|settings| settings.idle_timeout = check_duration("idle_timeout", timeout, MAX_TIMEOUT_DAYS))
+    }
+
+    /// Sets how often expired records are deleted and the gauges refreshed, while there are requests. The default is
+    /// 30 seconds.
+    pub fn sweep_interval(self, interval: Duration) -> Self {
+        self.change(|settings| settings.sweep_interval = check_duration("sweep_interval", interval, MAX_TIMEOUT_DAYS))
+    }
+
+    /// Sets the largest body of a request with a key, in bytes. A larger one gets 413 `body-too-large`. Your
+    /// framework's own limit applies too. The default is 1 MiB.
+    pub fn max_request_size(self, bytes: u64) -> Self {
+        self.change(|settings| settings.max_request_size = bytes)
+    }
+
+    /// Sets the largest response body or result that is stored, in bytes. The default is 1 MiB.
+    ///
+    /// A larger response still commits and is delivered, but its retries get 409 `response-not-stored`. A larger
+    /// result of [`run`](Self::run) is an error.
+    pub fn max_response_size(self, bytes: u64) -> Self {
+        self.change(|settings| settings.recording.max_response_size = bytes)
+    }
+
+    /// Separates this service's keys from those of others that share the database. The name has 1 to 64 characters
+    /// from `A-Z a-z 0-9 . _ -`. The default is `default`.
+    pub fn namespace(self, name: &str) -> Self {
+        Self { shared: Arc::default(), ..self.change(|settings| settings.namespace = parse("namespace", name)) }
+    }
+
+    /// Sets the PostgreSQL schema of oncekey's tables and functions. The default is `oncekey`.
+    pub fn schema(self, name: &str) -> Self {
+        Self { shared: Arc::default(), ..self.change(|settings| settings.schema = parse("schema", name)) }
+    }
+
+    fn change(mut self, change: impl FnOnce(&mut Settings)) -> Self {
+        change(Arc::make_mut(&mut self.settings));
+        Self { sql: Arc::new(Statements::new(&self.settings)), ..self }
+    }
+}
+
+impl<D> fmt::Debug for Once<D> {
+    /// Omits the pool, whose options may contain a password.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Once").field("settings", &self.settings).finish_non_exhaustive()
+    }
+}
+
+fn parse<T: FromStr<Err: Display>>(setting: &str, text: &str) -> T {
+    text.parse().unwrap_or_else(|error| panic!("oncekey: {setting} cannot be {text:?}: {error}"))
+}
+
+fn check_duration(setting: &str, duration: Duration, max_days: u64) -> Duration {
+    let allowed = Duration::from_millis(1)..=Duration::from_hours(24 * max_days);
+    assert!(
+        allowed.contains(&duration),
+        "oncekey: {setting} must be 1 millisecond to {max_days} days, not {duration:?}"
+    );
+    duration
+}

@@ -1,0 +1,144 @@
+//! The steps that requests and consumers share: claiming a key, waiting for it, and committing with a record.
+//!
+//! ```text
+//! BEGIN, claim, the closure's writes, complete, COMMIT
+//! ```
+//!
+//! After a crash, either the writes and the record both exist, or neither does and the key is free.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use oncekey_core::fingerprint::RequestParts;
+use oncekey_core::problem::Code;
+use oncekey_core::{Fingerprint, Identity};
+use tokio::time::Instant;
+
+use crate::database::Database;
+use crate::error::Error;
+use crate::once::Once;
+use crate::sql::{Found, NewRecord, Recorded};
+use crate::telemetry::{self, Activity};
+
+// A duplicate polls at growing intervals, so that a long wait causes little load.
+const FIRST_DELAY: Duration = Duration::from_millis(5);
+const LONGEST_DELAY: Duration = Duration::from_millis(500);
+
+/// The result of [`Operation::claim`].
+pub(crate) enum Claim<D: Database> {
+    /// This transaction holds the key.
+    Granted(D::Transaction),
+    /// An earlier call has committed this response.
+    Completed(Recorded),
+    /// The code is `InProgress`, `Overloaded`, `KeyReused` or `OutcomeUnknown`.
+    Refused(Code),
+}
+
+/// One call with a key. Dropping it counts the call in `oncekey_requests_total`, so a cancelled call counts too.
+pub(crate) struct Operation<'a, D> {
+    once: &'a Once<D>,
+    route: Arc<str>,
+    pub(crate) identity: Identity,
+    /// The label with which the call counts if it ends now.
+    pub(crate) outcome: &'static str,
+}
+
+impl<'a, D: Database> Operation<'a, D> {
+    pub(crate) fn new(once: &'a Once<D>, route: Arc<str>, identity: Identity) -> Self {
+        Self { once, route, identity, outcome: "failed" }
+    }
+
+    /// Claims the key for `request`. While another transaction holds it, polls for up to `duplicate_wait`, and holds no
+    /// connection in between. If that transaction rolls back, this call takes the key.
+    pub(crate) async fn claim(&mut self, request: &RequestParts<'_>) -> Result<Claim<D>, Error> {
+        let Once { database, settings, sql, shared } = self.once;
+        let mut fingerprint = Fingerprint::compute(request, &settings.recipe);
+        let (started, mut delay, mut wait) = (Instant::now(), FIRST_DELAY, None);
+        loop {
+            let is_first = wait.is_none();
+            let op = if is_first { "claim" } else { "lookup" };
+            let result = telemetry::time_store_call(op, self.try_claim(request, &fingerprint, is_first)).await;
+            shared.sweeper.note_claim(database, sql, settings.sweep_interval);
+
+            let (transaction, found) = result.inspect_err(|_| self.outcome = "store_error")?;
+            let Some(found) = found else {
+                self.outcome = "failed";
+                return Ok(Claim::Granted(transaction));
+            };
+            // Nothing was written. Before a replay, this commit waits for the synchronous standbys.
+            D::commit(transaction).await.map_err(Error::database::<D>)?;
+            match found {
+                Found::Completed(recorded) => {
+                    self.outcome = if is_first { "replayed" } else { "waited" };
+                    return Ok(Claim::Completed(recorded));
+                }
+                // The settings have changed since the first request, so compare as that did (protocol rule F9).
+                Found::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
+                    fingerprint = Fingerprint::compute(request, &recipe);
+                }
+                Found::KeyReused(_) => return Ok(self.refuse(Code::KeyReused)),
+                Found::Unknown => return Ok(self.refuse(Code::OutcomeUnknown)),
+                Found::InProgress => {
+                    let time_left = settings.duplicate_wait.saturating_sub(started.elapsed());
+                    if time_left.is_zero() {
+                        return Ok(self.refuse(Code::InProgress));
+                    }
+                    if is_first {
+                        let Some(place) = shared.waiters.join(&self.identity) else {
+                            return Ok(self.refuse(Code::Overloaded));
+                        };
+                        wait = Some((place, Activity::wait(&self.route)));
+                        self.outcome = "in_progress";
+                    }
+                    tokio::time::sleep(delay.min(time_left)).await;
+                    delay = (delay * 3 / 2).min(LONGEST_DELAY);
+                }
+            }
+        }
+    }
+
+    /// Begins a transaction, and claims the key in it. Also returns what holds the key instead, if anything does.
+    async fn try_claim(
+        &self,
+        request: &RequestParts<'_>,
+        fingerprint: &Fingerprint,
+        is_likely_new: bool,
+    ) -> Result<(D::Transaction, Option<Found>), Error> {
+        let Once { database, sql, shared, .. } = self.once;
+        let mut transaction = sql.begin(database).await?;
+        if !shared.is_version_checked.load(Ordering::Relaxed) {
+            sql.check_version::<D>(&mut transaction).await?;
+            shared.is_version_checked.store(true, Ordering::Relaxed);
+        }
+        let labels = [&self.route, request.method.as_str(), request.path];
+        let found = sql.claim::<D>(&mut transaction, &self.identity, fingerprint, labels, is_likely_new).await?;
+        Ok((transaction, found))
+    }
+
+    fn refuse(&mut self, code: Code) -> Claim<D> {
+        self.outcome = telemetry::problem_outcome(code);
+        Claim::Refused(code)
+    }
+
+    /// Records the response in the transaction that holds the key, and commits both.
+    pub(crate) async fn commit(
+        &mut self,
+        mut transaction: D::Transaction,
+        record: &NewRecord<'_>,
+    ) -> Result<(), Error> {
+        let complete_and_commit = async {
+            self.once.sql.complete::<D>(&mut transaction, self.identity.id(), record).await?;
+            D::commit(transaction).await.map_err(Error::database::<D>)
+        };
+        telemetry::time_store_call("complete", complete_and_commit).await?;
+        self.outcome = "executed";
+        Ok(())
+    }
+}
+
+impl<D> Drop for Operation<'_, D> {
+    fn drop(&mut self) {
+        telemetry::count_request(&self.route, self.outcome);
+    }
+}

@@ -1,0 +1,71 @@
+//! Scopes, and the IDs that they are made of.
+
+use std::fmt::Display;
+
+/// An integer, a string or a UUID that identifies an account or a message. `7` and `"7"` are the same ID.
+///
+/// To use an ID type of your own, write `impl oncekey::Id for UserId {}`. Its `Display` output is stored, so that
+/// must differ for different IDs and must not change between releases.
+#[diagnostic::on_unimplemented(
+    note = "use an integer, a string or a `uuid::Uuid`, or `impl oncekey::Id for {Self} {{}}`"
+)]
+pub trait Id: Display {}
+
+macro_rules! ids {
+    ($($id:ty),+) => { $(impl Id for $id {})+ };
+}
+
+ids!(i16, i32, i64, i128, u16, u32, u64, u128, usize, str, String, uuid::Uuid);
+
+impl<T: Id + ?Sized> Id for &T {}
+
+/// Who owns a key: the [`Id`] of an account, or a tuple of up to four, such as `(tenant, user)`.
+///
+/// Each scope has its own keys, so a caller never gets the response of another. Use an ID that your authentication
+/// has verified, and that outlasts the credential: with a token as the scope, a retry after a refresh would run again.
+///
+/// Different tuples never collide. The stored form has at most 255 characters, and no control characters.
+#[diagnostic::on_unimplemented(
+    note = "use an integer, a string, a `uuid::Uuid` or a tuple of them, or implement `oncekey::Id` for your ID type"
+)]
+pub trait Scope: sealed::Parts {}
+
+impl<T: sealed::Parts> Scope for T {}
+
+mod sealed {
+    pub trait Parts {
+        fn into_parts(self) -> Vec<String>;
+    }
+}
+
+impl<T: Id> sealed::Parts for T {
+    fn into_parts(self) -> Vec<String> {
+        vec![self.to_string()]
+    }
+}
+
+macro_rules! tuple {
+    ($($index:tt: $part:ident),+) => {
+        impl<$($part: Id),+> sealed::Parts for ($($part,)+) {
+            fn into_parts(self) -> Vec<String> {
+                vec![$(self.$index.to_string()),+]
+            }
+        }
+    };
+}
+
+tuple!(0: A, 1: B);
+tuple!(0: A, 1: B, 2: C);
+tuple!(0: A, 1: B, 2: C, 3: D);
+
+/// Returns the stored form of a scope, which is the same as in the Python package, or `None` if all its IDs are empty.
+///
+/// A tuple becomes a JSON array. So does a single ID that starts with a bracket, which could otherwise imitate one.
+pub(crate) fn encode(scope: impl Scope) -> Option<String> {
+    let mut parts = scope.into_parts();
+    match &parts[..] {
+        _ if parts.iter().all(String::is_empty) => None,
+        [only] if !only.starts_with('[') => parts.pop(),
+        _ => Some(serde_json::Value::from(parts).to_string()),
+    }
+}

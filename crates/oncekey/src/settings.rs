@@ -1,0 +1,60 @@
+//! The settings of a [`Once`](crate::Once). The defaults are those of the Python package.
+
+use std::time::Duration;
+
+use http::HeaderName;
+use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::sql::Schema;
+use oncekey_core::{KeySource, Namespace, Recipe};
+
+/// The header that carries the key, unless `key_from` names other sources.
+pub(crate) const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
+
+/// One of PostgreSQL's [isolation levels](https://www.postgresql.org/docs/current/transaction-iso.html).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IsolationLevel {
+    /// `READ COMMITTED`
+    ReadCommitted,
+    /// `REPEATABLE READ`
+    RepeatableRead,
+    /// `SERIALIZABLE`
+    Serializable,
+}
+
+/// The methods of `Once` that set these fields describe them.
+#[derive(Clone, Debug)]
+pub(crate) struct Settings {
+    pub(crate) schema: Schema,
+    pub(crate) namespace: Namespace,
+    pub(crate) require_key: bool,
+    pub(crate) key_from: Vec<KeySource>,
+    pub(crate) recipe: Recipe,
+    pub(crate) recording: RecordingPolicy,
+    pub(crate) max_request_size: u64,
+    pub(crate) isolation_level: Option<IsolationLevel>,
+    pub(crate) ttl: Duration,
+    pub(crate) duplicate_wait: Duration,
+    pub(crate) idle_timeout: Duration,
+    pub(crate) sweep_interval: Duration,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        let mut recording = RecordingPolicy::default();
+        recording.trust_outcome = true;
+        Self {
+            schema: Schema::default(),
+            namespace: Namespace::default(),
+            require_key: true,
+            key_from: vec![KeySource::Header(KEY_HEADER)],
+            recipe: Recipe::default(),
+            recording,
+            max_request_size: 1024 * 1024,
+            isolation_level: None,
+            ttl: Duration::from_hours(48),
+            duplicate_wait: Duration::from_secs(10),
+            idle_timeout: Duration::from_mins(10),
+            sweep_interval: Duration::from_secs(30),
+        }
+    }
+}

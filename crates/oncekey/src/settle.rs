@@ -1,0 +1,46 @@
+//! Decides what commits and what is recorded after a handler's response (protocol rule Q11). Nothing here does I/O.
+
+use http::header::RETRY_AFTER;
+use http::{HeaderMap, StatusCode};
+use oncekey_core::policy::{RecordingPolicy, ResponseClass};
+
+use crate::error::Error;
+
+const INVALID_OUTCOME: &str = "the response's Oncekey-Outcome header must have a single value: completed, failed or \
+    released; a transaction's outcome is never unknown";
+
+/// What follows a handler's response. The writes never commit without a record, because a retry would repeat them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// The writes commit together with the response, which retries get.
+    Commit,
+    /// The writes roll back, but the response is final. It is recorded in a transaction of its own.
+    RecordOnly,
+    /// The writes roll back, and a retry runs again.
+    Release,
+}
+
+/// `is_ok` tells whether the handler returned the response as `Ok`. Fails if `Oncekey-Outcome` is invalid.
+pub(crate) fn settle(
+    policy: &RecordingPolicy,
+    status: StatusCode,
+    headers: &HeaderMap,
+    is_ok: bool,
+) -> Result<Decision, Error> {
+    let (is_final, keeps_writes) = match policy.declared_class(headers) {
+        Ok(Some(ResponseClass::Completed)) => (true, true),
+        Ok(Some(ResponseClass::Failed | ResponseClass::Released)) => (false, false),
+        Ok(Some(ResponseClass::Unknown)) | Err(_) => return Err(Error::usage(INVALID_OUTCOME)),
+        Ok(None) => {
+            let is_final = status.as_u16() < 500
+                && !policy.is_payment_challenge(status, headers)
+                && policy.classify(status, headers.contains_key(RETRY_AFTER)) == ResponseClass::Completed;
+            (is_final, status.as_u16() < 400)
+        }
+    };
+    Ok(match (is_final, is_ok && keeps_writes) {
+        (true, true) => Decision::Commit,
+        (true, false) => Decision::RecordOnly,
+        (false, _) => Decision::Release,
+    })
+}

@@ -1,0 +1,101 @@
+//! Deletes expired records and refreshes the gauges, in a task that runs only while the application has work.
+//!
+//! Claims start the task, so there is nothing for an application to forget. It ends by itself, so that an idle
+//! process sends no queries and a serverless database can sleep.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use metrics::{counter, gauge};
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use crate::database::Database;
+use crate::error::Error;
+use crate::sql::{SWEEP_BATCH, Statements, Stats};
+use crate::telemetry;
+
+/// The most transactions in one sweep. The next sweep deletes the rest.
+const MAX_BATCHES: usize = 100;
+
+#[derive(Default)]
+pub(crate) struct Sweeper(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    task: Option<JoinHandle<()>>,
+    /// Whether a key has been claimed since the last sweep began.
+    has_new_claims: bool,
+}
+
+impl Sweeper {
+    /// Makes sure that a sweep follows within `interval`.
+    pub(crate) fn note_claim<D: Database>(&self, database: &D, sql: &Arc<Statements>, interval: Duration) {
+        let mut state = self.0.lock();
+        state.has_new_claims = true;
+        // A task also ends with its runtime, of which tests and actix-web have several.
+        if state.task.as_ref().is_none_or(JoinHandle::is_finished) {
+            state.has_new_claims = false;
+            let task = sweep_until_idle(Arc::downgrade(&self.0), database.clone(), Arc::clone(sql), interval);
+            #[expect(clippy::disallowed_methods, reason = "a shutdown need not wait for a sweep")]
+            let task = tokio::spawn(task);
+            state.task = Some(task);
+        }
+    }
+}
+
+async fn sweep_until_idle<D: Database>(
+    state: Weak<Mutex<State>>,
+    database: D,
+    sql: Arc<Statements>,
+    interval: Duration,
+) {
+    loop {
+        // Go on after a failure, and while any transaction holds a key. Otherwise the gauges would miss a stuck
+        // transaction, or keep an alert firing after its cause has gone.
+        let needs_watching = match sweep(&database, &sql).await {
+            Ok(figures) => {
+                publish(&figures);
+                figures.open_claims > 0.0
+            }
+            // Above READ COMMITTED, the sweeps of two processes can conflict. The other one did the work.
+            Err(error) if error.is_conflict() => true,
+            Err(error) => {
+                tracing::warn!(error = &error as &dyn std::error::Error, "cannot delete expired records");
+                gauge!("oncekey_store_up").set(0);
+                true
+            }
+        };
+        tokio::time::sleep(interval).await;
+
+        let Some(state) = state.upgrade() else { return };
+        let mut state = state.lock();
+        if !std::mem::take(&mut state.has_new_claims) && !needs_watching {
+            state.task = None;
+            return;
+        }
+    }
+}
+
+async fn sweep<D: Database>(database: &D, sql: &Statements) -> Result<Stats, Error> {
+    telemetry::declare_build();
+    for _ in 0..MAX_BATCHES {
+        let deleted = sql.sweep(database).await?;
+        counter!("oncekey_records_deleted_total").increment(deleted);
+        if deleted < SWEEP_BATCH {
+            break;
+        }
+    }
+    sql.stats(database).await
+}
+
+fn publish(stats: &Stats) {
+    gauge!("oncekey_store_up").set(1);
+    gauge!("oncekey_records", "state" => "processing").set(stats.open_claims);
+    gauge!("oncekey_records", "state" => "completed").set(stats.completed_records);
+    gauge!("oncekey_records", "state" => "failed").set(stats.failed_records);
+    gauge!("oncekey_records", "state" => "unknown").set(stats.unknown_records);
+    gauge!("oncekey_processing_oldest_age_seconds").set(stats.oldest_claim_age_seconds);
+    gauge!("oncekey_store_size_bytes").set(stats.size_bytes);
+    gauge!("oncekey_sweep_lag_seconds").set(stats.sweep_lag_seconds);
+}
