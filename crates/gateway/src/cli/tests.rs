@@ -67,10 +67,9 @@ fn check(sample: &Sample) -> Result<(), String> {
         "rust" if page.ends_with("retry-libraries.md") => {
             require(read("crates/gateway/tests/compatibility/reqwest_retry.rs").ends_with(code), "not the tested code")
         }
-        "rust" if page.ends_with("orms.md") => {
-            let files = ["with_sea_orm", "with_sea_orm/adapter", "with_diesel", "with_diesel/adapter"];
-            let has_code = |file: &&str| read(&format!("examples/orms/src/{file}.rs")).contains(code);
-            require(files.iter().any(has_code), "not the tested code")
+        "rust" if page.ends_with("adapters.md") => {
+            let has_code = |file: &&str| read(&format!("examples/adapters/src/{file}.rs")).ends_with(code);
+            require(["sqlx", "sea_orm", "diesel", "deadpool"].iter().any(has_code), "not the tested code")
         }
         "rust" => require(read("crates/tower/src/lib.rs").contains(&format!("../{page}")), "not a doctest"),
         // `cargo xtask dist --check` renders this file.

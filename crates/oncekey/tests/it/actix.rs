@@ -1,0 +1,119 @@
+//! The extractor for actix-web.
+
+use std::panic::AssertUnwindSafe;
+
+use actix_web::dev::Service as _;
+use actix_web::error::{InternalError, PayloadError};
+use actix_web::http::StatusCode;
+use actix_web::test::{TestRequest, init_service};
+use actix_web::web::{self, Bytes, Data, Json, JsonConfig};
+use actix_web::{App, HttpResponse};
+use futures_util::{FutureExt as _, stream};
+use oncekey::Once;
+use oncekey::actix_web::Idempotent;
+use sqlx::PgPool;
+
+use crate::fixture::{Answer, Shop};
+use crate::steps::{Table, run_script};
+
+type State = Data<Once<PgPool>>;
+
+async fn steps(once: State, request: Idempotent<String>) -> HttpResponse {
+    let run = request.run(&once, "alice", async |tx, script| {
+        let ending = run_script::<PgPool>(tx, &script).await;
+        let mut response = HttpResponse::build(StatusCode::from_u16(ending.status).unwrap());
+        for (name, value) in &ending.headers {
+            response.append_header((name.as_str(), value.as_bytes()));
+        }
+        let response = if ending.is_stream {
+            response.streaming(stream::iter([Ok::<_, std::io::Error>(Bytes::from(ending.body))]))
+        } else {
+            response.body(ending.body)
+        };
+        if ending.is_ok { Ok(response) } else { Err(InternalError::from_response("raised", response)) }
+    });
+    Box::pin(AssertUnwindSafe(run).catch_unwind())
+        .await
+        .unwrap_or_else(|_| HttpResponse::InternalServerError().finish())
+}
+
+async fn json(once: State, request: Idempotent<Json<String>>) -> HttpResponse {
+    request.run(&once, "alice", async |_, Json(text)| Ok::<_, actix_web::Error>(text.len().to_string())).await
+}
+
+async fn upload(once: State, request: Idempotent<web::Payload>) -> HttpResponse {
+    request.run(&once, "alice", async |_, payload| payload.to_bytes().await.map(|body| body.len().to_string())).await
+}
+
+async fn no_body(once: State, request: Idempotent) -> HttpResponse {
+    request.run(&once, "alice", async |_, ()| Ok::<_, actix_web::Error>(HttpResponse::NoContent())).await
+}
+
+/// Sends a POST whose body arrives in `chunks`. An empty key is left out.
+async fn send(once: &Once<PgPool>, path: &str, key: &str, chunks: Vec<Result<Bytes, PayloadError>>) -> Answer {
+    let teapot = JsonConfig::default().error_handler(|error, _| actix_web::error::ErrorImATeapot(error));
+    let app = App::new().app_data(Data::new(once.clone())).app_data(teapot);
+    let app = app.route("/steps", web::post().to(steps)).route("/json", web::post().to(json));
+    let app = app.route("/upload", web::post().to(upload)).route("/no-body/{id}", web::post().to(no_body));
+
+    let request = TestRequest::post().uri(path).insert_header(("content-type", "application/json"));
+    let request = if key.is_empty() { request } else { request.insert_header(("idempotency-key", key)) };
+    let payload: actix_web::dev::Payload = actix_web::dev::Payload::Stream { payload: Box::pin(stream::iter(chunks)) };
+    let (request, _) = request.to_request().replace_payload(payload);
+
+    let response = init_service(app).await.call(request).await.unwrap();
+    let headers = response.headers().iter();
+    let headers = headers.map(|(name, value)| (name.as_str().parse().unwrap(), value.as_bytes().try_into().unwrap()));
+    let (status, headers) = (response.status().as_u16(), headers.collect());
+    Answer { status, headers, body: actix_web::body::to_bytes(response.into_body()).await.unwrap() }
+}
+
+fn in_chunks(body: &str) -> Vec<Result<Bytes, PayloadError>> {
+    body.as_bytes().chunks(50_000).map(|chunk| Ok(Bytes::copy_from_slice(chunk))).collect()
+}
+
+#[tokio::test]
+async fn responses_and_failures_have_the_results_of_fastapi() {
+    let shop = Shop::open().await;
+    let once = shop.once().await.require_key(false);
+    Table::load().check(&shop, async |key, script| send(&once, "/steps", key, in_chunks(&script)).await).await;
+}
+
+#[tokio::test]
+async fn extractor_keeps_its_own_limit_and_error_handler() {
+    let once = Shop::open().await.once().await;
+    // `Bytes` would refuse more than 256 KiB.
+    let body = format!("\"{}\"", "a".repeat(600_000));
+    assert_eq!(send(&once, "/json", "k", in_chunks("{")).await.summary(), "418");
+    assert_eq!(send(&once, "/json", "k", in_chunks(&body)).await.text(), "600000");
+    assert_eq!(send(&once, "/json", "k", in_chunks(&body)).await.summary(), "200 replay");
+    assert_eq!(send(&once, "/json", "k", in_chunks(&body.replace("a\"", "b\""))).await.summary(), "409 key-reused");
+}
+
+#[tokio::test]
+async fn body_that_the_extractor_has_not_read_is_compared_and_delivered() {
+    let once = Shop::open().await.once().await.require_key(false).max_request_size(200_000);
+    let (small, large) = ("a".repeat(200_000), "a".repeat(400_000));
+    assert_eq!(send(&once, "/upload", "k", in_chunks(&small)).await.text(), "200000");
+    assert_eq!(send(&once, "/upload", "k", in_chunks(&small[1..])).await.summary(), "409 key-reused");
+    assert_eq!(send(&once, "/upload", "large", in_chunks(&large)).await.summary(), "413 body-too-large");
+    assert_eq!(send(&once, "/upload", "", in_chunks(&large)).await.text(), "400000");
+}
+
+#[tokio::test]
+async fn incomplete_body_does_not_take_the_key() {
+    let once = Shop::open().await.once().await;
+    let cut = vec![Ok("a".into()), Err(PayloadError::Incomplete(None))];
+    assert_eq!(send(&once, "/upload", "k", cut).await.summary(), "400 request-invalid");
+    assert_eq!(send(&once, "/upload", "k", in_chunks("ab")).await.summary(), "200");
+}
+
+#[tokio::test]
+async fn record_has_the_pattern_and_compares_the_path() {
+    let shop = Shop::open().await;
+    let once = shop.once().await;
+    for (path, expected) in [("/no-body/1", "204"), ("/no-body/1", "204 replay"), ("/no-body/2", "409 key-reused")] {
+        assert_eq!(send(&once, path, "k", Vec::new()).await.summary(), expected);
+    }
+    assert_eq!(shop.count("oncekey.idempotency_keys WHERE route = '/no-body/{id}' AND path = '/no-body/1'").await, 1);
+}

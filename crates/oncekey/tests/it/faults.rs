@@ -1,0 +1,95 @@
+//! A database that fails.
+
+use std::time::Duration;
+
+use oncekey::Once;
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{CloseMode, Direction, FaultProxy, PostgresServer, Release, TEST_TIMEOUT, free_address};
+use sqlx::PgPool;
+use sqlx::postgres::PgPoolOptions;
+
+use crate::fixture::{Driver as _, Shop, post};
+use crate::steps::{handle, send};
+
+#[tokio::test]
+async fn unavailable_database_gets_503() {
+    let url = PostgresServer::url_at(free_address().unwrap(), "none");
+    let pool = PgPoolOptions::new().acquire_timeout(Duration::from_millis(50)).connect_lazy(&url).unwrap();
+    let answer = send(&Once::new(pool), "k", "insert a").await;
+    assert_eq!((answer.summary().as_str(), answer.header("retry-after")), ("503 store-unavailable", Some("2")));
+}
+
+#[tokio::test]
+async fn commit_whose_answer_is_lost_is_replayed() {
+    // Without a key, a retry would repeat the order, so the client is not told to retry.
+    for (key, expected, retry) in [("k", "503 store-unavailable", Some("201 replay")), ("", "500", None)] {
+        let shop = Shop::open().await;
+        shop.execute(
+            "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS \
+                'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NULL; END'; \
+             CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON entries DEFERRABLE INITIALLY DEFERRED \
+                FOR EACH ROW EXECUTE FUNCTION wait()",
+        )
+        .await;
+        let proxy = FaultProxy::start(POSTGRES_15.address()).await;
+        let pool = PgPool::pool(&PostgresServer::url_at(proxy.address(), &shop.name), 1).await;
+        let (once, gate) = (Once::new(pool).require_key(false), shop.close_gate().await);
+        let (first, ()) = tokio::join!(handle(&once, "alice", post(key, "k\ninsert a")), async {
+            shop.wait_at_gate(1).await;
+            proxy.hold_responses();
+            drop(gate);
+            proxy.wait_for_holds(Direction::Downstream, 1).await;
+            proxy.cut(CloseMode::Rst);
+            proxy.release();
+        });
+        assert_eq!(first.summary(), expected);
+        if let Some(retry) = retry {
+            assert!(first.text().contains("could not be confirmed"), "{first:?}");
+            assert_eq!(send(&once, key, "insert a").await.summary(), retry);
+        }
+        assert_eq!(shop.entries("k").await, 1);
+    }
+}
+
+#[tokio::test]
+async fn frozen_handler_loses_its_key_and_cannot_commit() {
+    let shop = Shop::open().await;
+    let once = shop.once().await.duplicate_wait(TEST_TIMEOUT);
+    let frozen = once.clone().idle_timeout(Duration::from_secs(2));
+    let result = frozen.run("billing", 7, (), async |tx, ()| {
+        // On a busy machine, the timeout may already have ended the transaction. That changes nothing below.
+        PgPool::execute(tx, "INSERT INTO entries (tag, name) VALUES ('7', 'frozen')").await;
+        once.run("billing", 7, (), async |tx, ()| {
+            Ok::<_, oncekey::Error>(PgPool::execute(tx, "INSERT INTO entries (tag, name) VALUES ('7', 'retry')").await)
+        })
+        .await
+    });
+    assert!(matches!(result.await, Err(oncekey::Error::Database { .. })));
+    assert_eq!(shop.count("entries WHERE name = 'frozen'").await, 0);
+}
+
+#[tokio::test]
+async fn replay_waits_for_the_synchronous_standbys() {
+    const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = 'COMMIT'";
+    let server = PostgresServer::start(Release::V15).unwrap();
+    let once = Once::new(PgPool::pool(&server.url("postgres"), 1).await);
+    once.install().await.unwrap();
+    send(&once, "k", "return 201").await;
+
+    let set_standbys = async |names: &str| {
+        server.execute("postgres", &format!("ALTER SYSTEM SET synchronous_standby_names = '{names}'")).await.unwrap();
+        server.execute("postgres", "SELECT pg_reload_conf()").await.unwrap();
+    };
+    set_standbys("absent").await;
+    // The server applies the setting after a moment. Until then, replays do not wait.
+    let replay_forever = async {
+        loop {
+            assert!(send(&once, "k", "return 201").await.is_replay());
+        }
+    };
+    let is_waiting = async || (server.number("postgres", WAITING).await.unwrap() == 1).then_some(());
+    tokio::select! {
+        () = oncekey_testkit::wait_until("a replay to wait", is_waiting) => {}
+        () = replay_forever => {}
+    }
+}

@@ -1,0 +1,16 @@
+//! Tests of the library against a real PostgreSQL.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+#![allow(clippy::float_cmp, reason = "the metrics are whole numbers")]
+
+mod actix;
+mod adapters;
+mod consumers;
+mod duplicates;
+mod faults;
+mod fixture;
+mod handlers;
+mod requests;
+mod setup;
+mod steps;
+mod telemetry;

@@ -1,0 +1,81 @@
+//! The schema, privileges and settings.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey::Once;
+use sqlx::PgPool;
+
+use crate::fixture::{Driver as _, Log, Shop};
+use crate::steps::send;
+
+#[tokio::test]
+async fn several_processes_can_install_at_once() {
+    let shop = Shop::without_schema().await;
+    shop.execute(&format!("ALTER DATABASE {} SET default_transaction_isolation = serializable", shop.name)).await;
+    let once = shop.once().await;
+    join_all((0..4).map(|_| once.install())).await.into_iter().for_each(Result::unwrap);
+    assert_eq!(send(&once, "k", "insert a").await.summary(), "201");
+}
+
+#[tokio::test]
+async fn schema_can_have_another_name() {
+    let (shop, log) = (Shop::without_schema().await, Log::capture());
+    let once = shop.once().await.schema("keys").namespace("oncekey.eu");
+    once.install().await.unwrap();
+    assert_eq!(send(&once, "k", "return 201").await.summary(), "201");
+    assert_eq!(send(&once, "k", "return 201").await.summary(), "201 replay");
+    assert_eq!(shop.count("keys.idempotency_keys WHERE namespace = 'oncekey.eu'").await, 1);
+    assert_eq!(log.count("used no table"), 1, "oncekey's own table does not count");
+}
+
+#[tokio::test]
+async fn only_a_supported_version_of_the_schema_is_used() {
+    let shop = Shop::open().await;
+    for (version, oldest_supported, expected) in [(0, 0, "missing or outdated"), (9, 9, "upgrade oncekey"), (9, 1, "")]
+    {
+        shop.execute(&format!(
+            "CREATE OR REPLACE FUNCTION oncekey._schema_version() RETURNS integer RETURN {version}; \
+             CREATE OR REPLACE FUNCTION oncekey._oldest_supported_version() RETURNS integer RETURN {oldest_supported}"
+        ))
+        .await;
+        let answer = send(&shop.once().await, "k", "insert a").await;
+        assert_eq!(answer.status, if expected.is_empty() { 201 } else { 500 });
+        assert!(answer.text().contains(expected), "{answer:?}");
+    }
+}
+
+#[tokio::test]
+async fn role_needs_only_the_grants_that_the_error_names() {
+    let shop = Shop::open().await;
+    let role = format!("role_{}", shop.name);
+    shop.execute(&format!("CREATE ROLE {role} LOGIN; GRANT ALL ON entries, entries_id_seq TO {role}")).await;
+    let once = Once::new(PgPool::pool(&shop.url().replace("postgres@", &format!("{role}@")), 2).await);
+
+    let refused = send(&once, "k", "insert a").await;
+    assert_eq!(refused.status, 500);
+    shop.execute(&refused.text().split('`').nth(1).unwrap().replace("<role>", &role)).await;
+    once.install().await.unwrap();
+    assert_eq!(send(&once, "k", "insert a").await.summary(), "201");
+    assert_eq!(send(&once, "k", "insert a").await.summary(), "201 replay");
+}
+
+#[tokio::test]
+async fn invalid_setting_panics_with_its_name_and_value() {
+    type Change = fn(Once<PgPool>) -> Once<PgPool>;
+    let once = Once::new(PgPool::pool("postgres://127.0.0.1:9/none", 1).await);
+    let changes: [(Change, &str); 6] = [
+        (|once| once.key_from(["cookie:a"]), r#"key_from cannot be "cookie:a": it must be `body` or start with"#),
+        (|once| once.fingerprint_ignore(["at"]), r#"fingerprint_ignore cannot be "at""#),
+        (|once| once.namespace("a'b"), r#"namespace cannot be "a'b""#),
+        (|once| once.schema("A"), r#"schema cannot be "A""#),
+        (|once| once.ttl(Duration::ZERO), "ttl must be 1 millisecond to 36000 days, not 0ns"),
+        (|once| once.idle_timeout(Duration::MAX), "idle_timeout must be 1 millisecond to 24 days"),
+    ];
+    for (change, expected) in changes {
+        let panic = catch_unwind(AssertUnwindSafe(|| change(once.clone()))).unwrap_err();
+        let message = panic.downcast_ref::<String>().unwrap();
+        assert!(message.contains(expected), "{message}");
+    }
+}
