@@ -43,7 +43,7 @@ impl<D: Database> Once<D> {
     #[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
     /// # type AppError = Box<dyn std::error::Error + Send + Sync>;
     /// async fn bill(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, cents: i64) -> Result<i64, AppError> {
-    ///     once.run("invoices", message_id, cents, async |tx, cents| {
+    ///     once.run("invoices", message_id, cents, async |tx| {
     ///         let insert = sqlx::query_scalar("INSERT INTO invoices (cents) VALUES ($1) RETURNING id");
     ///         Ok(insert.bind(cents).fetch_one(tx).await?)
     ///     })
@@ -54,8 +54,8 @@ impl<D: Database> Once<D> {
     /// - `scope` is the kind of work, or the account that owns the key. These keys never collide with those of requests.
     /// - `key` identifies the message, and can be any text that is not empty. It is kept for [`ttl`](Self::ttl), which
     ///   must outlast the last redelivery.
-    /// - `payload` is what a duplicate must repeat, and `work` gets it back. It is compared as JSON, so it must not contain
-    ///   a `HashSet`, whose order varies. Only its hash is stored. What the closure captures is not compared.
+    /// - `payload` is what a duplicate must repeat, usually a reference to the message. It is compared as JSON, so it must
+    ///   not contain a `HashSet`, whose order varies. Only its hash is stored. What the closure captures is not compared.
     /// - The result is stored as JSON, and every call gets a copy that was read from that JSON.
     ///
     /// # Errors
@@ -66,15 +66,14 @@ impl<D: Database> Once<D> {
     /// # Cancel safety
     ///
     /// Dropping the future rolls back, unless the commit has already been sent. Calling `run` again is safe either way.
-    pub async fn run<P, T, E>(
+    pub async fn run<T, E>(
         &self,
         scope: impl Scope,
         key: impl Id,
-        payload: P,
-        work: impl AsyncFnOnce(&mut Connection<D>, P) -> Result<T, E>,
+        payload: impl Serialize,
+        work: impl AsyncFnOnce(&mut Connection<D>) -> Result<T, E>,
     ) -> Result<T, E>
     where
-        P: Serialize,
         T: Serialize + DeserializeOwned,
         E: From<Error>,
     {
@@ -94,7 +93,7 @@ impl<D: Database> Once<D> {
             Claim::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UNKNOWN).into()),
             Claim::Refused(_) => return Err(Error::InProgress.into()),
         };
-        let (json, result) = match work(&mut transaction, payload).await {
+        let (json, result) = match work(&mut transaction).await {
             Ok(result) => self.encode_result(&result)?,
             Err(error) => {
                 // If this fails, the connection is lost, which rolls back too.

@@ -16,8 +16,8 @@ use futures_util::future::join_all;
 use http::StatusCode;
 use oncekey::axum::Idempotent;
 use oncekey::{Database, IsolationLevel, Once};
-use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
-use oncekey_testkit::{FaultProxy, PostgresServer, TEST_TIMEOUT};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{FaultProxy, Pooler, PostgresServer, TEST_TIMEOUT};
 use sea_orm::{ConnectionTrait as _, DatabaseTransaction, TransactionTrait as _};
 use sqlx08::Connection as _;
 
@@ -181,8 +181,8 @@ async fn missing_schema_names_the_fix<D: Driver>() {
 async fn consumer_executes_once<D: Driver>() {
     let (shop, once) = open::<D>(2).await;
     let consume = || {
-        once.run("billing", 7, "INSERT INTO entries (tag, name) VALUES ('7', '')", async |tx, sql| {
-            Ok::<_, oncekey::Error>(D::execute(tx, sql).await)
+        once.run("billing", 7, (), async |tx| {
+            Ok::<_, oncekey::Error>(D::execute(tx, "INSERT INTO entries (tag, name) VALUES ('7', '')").await)
         })
     };
     assert!(join_all((0..5).map(|_| consume())).await.into_iter().all(Result::unwrap));
@@ -193,7 +193,9 @@ async fn consumer_executes_once<D: Driver>() {
 /// how many failed. The pool has more connections than PgBouncer has to the server.
 async fn failures_behind_pgbouncer<D: Driver>(prepare: impl AsyncFnOnce(&D)) -> usize {
     let shop = Shop::open().await;
-    let pool = D::pool(&PGBOUNCER.url(&shop.name), 20).await;
+    let settings = "pool_mode = transaction\ndefault_pool_size = 5\nignore_startup_parameters = extra_float_digits\n";
+    let pooler = Pooler::pgbouncer(&POSTGRES_15, settings).unwrap();
+    let pool = D::pool(&pooler.url(&shop.name), 20).await;
     prepare(&pool).await;
     let once = Once::new(pool).duplicate_wait(TEST_TIMEOUT);
     let answers = join_all((0..200).map(async |number| send(&once, &(number / 2).to_string(), "insert a").await)).await;
@@ -222,7 +224,7 @@ async fn control_prepared_statements_fail_behind_that_pooler() {
 #[tokio::test]
 async fn diesel_reports_no_success_after_a_cancelled_savepoint() {
     let (shop, once) = open::<Diesel>(1).await;
-    let result = once.run("billing", 7, (), async |tx, ()| {
+    let result = once.run("billing", 7, (), async |tx| {
         let (begun, has_begun) = tokio::sync::oneshot::channel();
         let nested = tx.transaction::<(), diesel::result::Error, _>(async |_| {
             begun.send(()).unwrap();

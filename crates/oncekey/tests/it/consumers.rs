@@ -18,7 +18,7 @@ async fn consume<T: Serialize + DeserializeOwned>(
     payload: impl Serialize,
     result: Result<T, Error>,
 ) -> Result<T, Error> {
-    let run = once.run("billing", key, payload, async |tx, _| {
+    let run = once.run("billing", key, payload, async |tx| {
         assert!(PgPool::execute(tx, "INSERT INTO entries (tag, name) VALUES ('invoice', '')").await);
         result
     });
@@ -79,7 +79,7 @@ async fn keys_never_collide_with_each_other_or_with_those_of_requests() {
 #[tokio::test]
 async fn held_key_is_in_progress() {
     let once = Shop::open().await.once().await.duplicate_wait(Duration::ZERO);
-    let nested = once.run("billing", 7, (), async |_, ()| consume(&once, 7, (), Ok(())).await);
+    let nested = once.run("billing", 7, (), async |_| consume(&once, 7, (), Ok(())).await);
     assert!(matches!(nested.await, Err(Error::InProgress)));
 }
 
@@ -88,9 +88,9 @@ async fn future_can_be_spawned() {
     let once = Shop::open().await.once().await;
     let message = String::from("tea");
     let task = tokio::runtime::Handle::current().spawn(async move {
-        let run = once.run(("billing", 7), &message, &message, async |tx, item| {
+        let run = once.run(("billing", 7), &message, &message, async |tx| {
             Ok::<String, Box<dyn std::error::Error + Send + Sync>>(
-                sqlx::query_scalar("SELECT upper($1)").bind(item).fetch_one(tx).await?,
+                sqlx::query_scalar("SELECT upper($1)").bind(&message).fetch_one(tx).await?,
             )
         });
         run.await

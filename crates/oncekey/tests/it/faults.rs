@@ -38,7 +38,7 @@ async fn commit_whose_answer_is_lost_is_replayed() {
             shop.wait_at_gate(1).await;
             proxy.hold_responses();
             drop(gate);
-            proxy.wait_for_holds(Direction::Downstream, 1).await;
+            proxy.wait_for_holds(Direction::Down, 1).await;
             proxy.cut(CloseMode::Rst);
             proxy.release();
         });
@@ -56,10 +56,10 @@ async fn frozen_handler_loses_its_key_and_cannot_commit() {
     let shop = Shop::open().await;
     let once = shop.once().await.duplicate_wait(TEST_TIMEOUT);
     let frozen = once.clone().idle_timeout(Duration::from_secs(2));
-    let result = frozen.run("billing", 7, (), async |tx, ()| {
+    let result = frozen.run("billing", 7, (), async |tx| {
         // On a busy machine, the timeout may already have ended the transaction. That changes nothing below.
         PgPool::execute(tx, "INSERT INTO entries (tag, name) VALUES ('7', 'frozen')").await;
-        once.run("billing", 7, (), async |tx, ()| {
+        once.run("billing", 7, (), async |tx| {
             Ok::<_, oncekey::Error>(PgPool::execute(tx, "INSERT INTO entries (tag, name) VALUES ('7', 'retry')").await)
         })
         .await

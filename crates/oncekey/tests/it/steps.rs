@@ -137,7 +137,7 @@ impl Table {
             let second = send(&key, script(&key)).await;
             match retry.as_str() {
                 "replay" => {
-                    assert_eq!((second.summary(), second.body), (format!("{status} replay"), first.body), "{steps}")
+                    assert_eq!((second.summary(), second.body), (format!("{status} replay"), first.body), "{steps}");
                 }
                 "runs" => assert_eq!(second.summary(), first.summary(), "{steps}"),
                 problem => assert_eq!(second.summary(), format!("409 {problem}"), "{steps}"),
