@@ -99,7 +99,7 @@ COLUMNS = {
     "At-most-once": Mode.AT_MOST_ONCE,
     "Resumable": Mode.RESUMABLE,
     "Transactional": Mode.TRANSACTIONAL,
-    "Transactional, FastAPI": Mode.TRANSACTIONAL,
+    "Transactional, FastAPI and Rust": Mode.TRANSACTIONAL,
     "Transactional, Django": Mode.TRANSACTIONAL,
     "Django setting": Mode.ATOMIC_REQUESTS,
 }

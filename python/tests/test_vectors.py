@@ -1,4 +1,4 @@
-"""Sends the gateway's key and fingerprint vectors through a protected route."""
+"""Sends the vectors that the package shares with the gateway and the Rust library through a protected route."""
 
 import asyncio
 import base64
@@ -9,12 +9,13 @@ from typing import Any
 
 import pytest
 from fastapi import Depends, FastAPI
-from harness import Database, unique
+from harness import Database, Route, Server, is_replay, problem, unique
 from sqlalchemy import Engine, create_engine
 
 from oncekey.fastapi import Idempotency
 
 VECTORS = Path(__file__).parents[2] / "crates/core/tests/vectors"
+TRANSACTIONS = json.loads((VECTORS / "transactions.json").read_text())
 
 
 def cases(name: str) -> list[Any]:
@@ -33,7 +34,7 @@ def engine(database: Database) -> Iterator[Engine]:
     engine.dispose()
 
 
-def send(engine: Engine, scope: str, key: str, request: dict[str, Any]) -> dict[bytes, bytes]:
+def send(engine: Engine, scope: object, key: str, request: dict[str, Any]) -> dict[bytes, bytes]:
     """Returns the response's headers. It calls the application directly, because clients refuse some vectors."""
     options = {
         "fingerprint_ignore": request.get("ignore", []),
@@ -83,3 +84,28 @@ def test_fingerprint(engine: Engine, case: dict[str, Any]) -> None:
         assert send(engine, scope, "key", request).get(b"idempotent-replayed") == b"true"
     for request in case["different"]:
         assert send(engine, scope, "key", request).get(b"oncekey-problem") == b"key-reused"
+
+
+@pytest.mark.parametrize("case", TRANSACTIONS["scopes"], ids=str)
+def test_scope(database: Database, engine: Engine, case: dict[str, Any]) -> None:
+    key = unique()
+    send(engine, tuple(case["parts"]), key, {"method": "POST", "path": "/"})
+    stored = database.execute("SELECT scope FROM oncekey.idempotency_keys WHERE idempotency_key = %s", key)
+    assert stored == [(case["stored"],)]
+
+
+@pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "psycopg"])
+def test_transactional_route(driver: str) -> None:
+    database = Database.create()
+    database.execute(TRANSACTIONS["setup"])
+    with Server.start(database, driver) as server:
+        route = Route(server, "/transactional")
+        for case in TRANSACTIONS["cases"]:
+            key, steps = unique(), f"insert a, {case['steps']}"
+            entries = ["a"] if case["commits"] else []
+            first = route.post(key, steps)
+            assert (problem(first), database.entries(key)) == ((case["status"], case.get("problem")), entries), steps
+            retry = route.post(key, steps)
+            expected = problem(first) if case["retry"] in ("replay", "runs") else (409, case["retry"])
+            assert (problem(retry), is_replay(retry)) == (expected, case["retry"] == "replay"), steps
+            assert database.entries(key) == entries, steps

@@ -94,3 +94,12 @@ pub use error::Error;
 pub use once::Once;
 pub use scope::{Id, Scope};
 pub use settings::IsolationLevel;
+
+/// Compiles the examples in the README and the book.
+#[cfg(all(doctest, feature = "actix-web", feature = "axum", feature = "sqlx"))]
+mod guide {
+    #[doc = include_str!("../../../README.md")]
+    mod readme {}
+    #[doc = include_str!("../../../docs/library/README.md")]
+    mod library {}
+}

@@ -1,8 +1,5 @@
 //! The adapter for sqlx 0.8.
 
-// This workspace also has sqlx 0.9, so it knows 0.8 by another name. Leave this line out.
-use sqlx08 as sqlx;
-
 use sqlx::{Connection, Error, PgPool, Postgres};
 
 /// Lets oncekey use a pool of sqlx 0.8. A closure gets a `&mut PgConnection`.
