@@ -115,6 +115,7 @@ impl Statements {
              'is_confirmed', CASE WHEN result = 'completed' THEN oncekey.confirm() END)",
         );
         // A transaction keeps a lock on each table that it has used, and the lock's mode shows whether it wrote.
+        // An `SIReadLock` does not count, because it can be left over from an earlier serializable transaction.
         let table_use = json(
             "to_json(CASE bool_or(mode NOT IN ('AccessShareLock', 'RowShareLock')) \
              WHEN true THEN 'Written' WHEN false THEN 'Read' ELSE 'None' END)",
@@ -143,7 +144,8 @@ impl Statements {
             table_use: select(
                 &table_use,
                 "FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace \
-                 WHERE pid = pg_backend_pid() AND relkind IN ('r', 'p', 'f') AND nspname NOT IN ('pg_catalog', '{schema}')",
+                 WHERE pid = pg_backend_pid() AND mode <> 'SIReadLock' AND relkind IN ('r', 'p', 'f') \
+                 AND nspname NOT IN ('pg_catalog', '{schema}')",
             ),
             sweep: select(&json(&format!("oncekey.sweep({SWEEP_BATCH})")), ""),
             stats: select(&json("to_json(stats)"), "FROM oncekey._stats('{namespace}') AS stats"),

@@ -6,8 +6,8 @@ use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router, routing};
 use http::StatusCode;
 use http::request::Parts;
-use oncekey::Once;
 use oncekey::axum::Idempotent;
+use oncekey::{IsolationLevel, Once};
 use sqlx::postgres::PgPoolOptions;
 use sqlx::{PgConnection, PgPool};
 use tower::ServiceExt as _;
@@ -156,7 +156,7 @@ async fn closure_that_writes_through_the_pool_is_reported_once() {
 
 #[tokio::test]
 async fn rolled_back_writes_of_a_returned_error_are_reported_once() {
-    let (once, log) = (Shop::open().await.once().await, Log::capture());
+    let (once, log) = (Shop::open().await.once().await.isolation_level(IsolationLevel::Serializable), Log::capture());
     for (number, (steps, warnings)) in [
         ("insert a", 0),
         ("insert a, raise 409", 0),
