@@ -197,7 +197,7 @@ class Settings:
 
     @cached_property
     def has_transaction(self) -> bool:
-        """Whether the claim is part of the handler's transaction. Otherwise it is committed first, with a lease."""
+        """Whether the route makes an in-transaction claim. Otherwise it commits a leased claim before the handler."""
         return self.mode in (Mode.TRANSACTIONAL, Mode.ATOMIC_REQUESTS)
 
     @cached_property

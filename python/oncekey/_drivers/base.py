@@ -43,10 +43,10 @@ class Connection(ABC):
 
     is_async: bool
 
-    misuse: TransactionError | None = None
+    usage_error: TransactionError | None = None
     """An error that was raised in the application, and that fails the operation even if it was caught."""
 
-    is_enclosed = False
+    has_outer_transaction = False
     """Whether a transaction that is already open belongs to someone else, who will commit it."""
 
     def __init__(self, native: Any) -> None:

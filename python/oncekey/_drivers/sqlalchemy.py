@@ -149,7 +149,7 @@ class OrmSession(_SqlalchemyConnection):
             raise
 
     def _refuse(self, error: TransactionError) -> NoReturn:
-        self.misuse = error
+        self.usage_error = error
         raise error from None
 
     def _refuse_late_options(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
@@ -350,10 +350,10 @@ class CoreConnection(_SqlalchemyConnection):
         event.listen(connection, "commit", self._refuse_commit)
 
     def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
-        self.misuse = TransactionError(COMMIT_ADVICE)
+        self.usage_error = TransactionError(COMMIT_ADVICE)
         # After a commit has failed, SQLAlchemy considers the transaction ended and would not roll it back.
         connection.invalidate()
-        raise self.misuse
+        raise self.usage_error
 
     async def prepare_commit(self) -> TransactionState:
         assert self._transaction is not None

@@ -24,7 +24,7 @@ _METRIC_OUTCOMES = {"completed": "executed", "failed": "failed", "released": "fa
 
 
 @dataclass
-class Claim:
+class LeasedClaim:
     """One try to get a claim. A thread may go on with it after the request has given up."""
 
     identity: Identity
@@ -41,13 +41,13 @@ class Claim:
 
 
 class AtMostOnceExecution(Execution):
-    _held: Claim | None = None
+    _held: LeasedClaim | None = None
 
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         identity = self._identify(scope)
         if identity is None:
             return None
-        claim = Claim(identity, token=os.urandom(16).hex())
+        claim = LeasedClaim(identity, token=os.urandom(16).hex())
         try:
             found = await self._call_store("claim", lambda own: self._try_claim(own, claim))
             if found.result != "claimed":
@@ -62,7 +62,7 @@ class AtMostOnceExecution(Execution):
                 if claim.unanswered or claim.is_granted:
                     self.store.write_later(self._abandonment(claim))
 
-    async def _try_claim(self, connection: Connection, claim: Claim) -> Found:
+    async def _try_claim(self, connection: Connection, claim: LeasedClaim) -> Found:
         """If it is repeated after a lost acknowledgement, the token identifies the claim as ours."""
         # This may run in a thread. It counts first, so that the request either sees the call or prevents it.
         claim.unanswered += 1
@@ -77,10 +77,10 @@ class AtMostOnceExecution(Execution):
         claim.unanswered -= 1
         return found
 
-    def _send_claim(self, connection: Connection, claim: Claim) -> Awaitable[Found]:
+    def _send_claim(self, connection: Connection, claim: LeasedClaim) -> Awaitable[Found]:
         return self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
 
-    def _abandonment(self, claim: Claim) -> Write:
+    def _abandonment(self, claim: LeasedClaim) -> Write:
         operation_id = claim.identity.operation_id
         functions = self.store.functions
         return Write(operation_id, lambda connection: functions.abandon(connection, operation_id, claim.token))
@@ -120,7 +120,7 @@ class AtMostOnceExecution(Execution):
     def _log_unknown(self, operation_id: str, reason: str, response: Response | None) -> None:
         logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, reason)
 
-    def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
+    def _record(self, claim: LeasedClaim, decision: Decision, response: Response | None) -> Write:
         # The write may wait in memory for a long time, so it keeps only what it needs.
         operation_id, token = claim.identity.operation_id, claim.token
         functions, settings = self.store.functions, self.settings

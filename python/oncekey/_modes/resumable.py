@@ -6,14 +6,14 @@ from dataclasses import replace
 from oncekey._drivers.base import Connection
 from oncekey._errors import logger
 from oncekey._messages import Response
-from oncekey._modes.at_most_once import AtMostOnceExecution, Claim, report_rejection
+from oncekey._modes.at_most_once import AtMostOnceExecution, LeasedClaim, report_rejection
 from oncekey._modes.settle import Decision
 from oncekey._store.base import Write
 from oncekey._store.functions import Found
 
 
 class ResumableExecution(AtMostOnceExecution):
-    async def _send_claim(self, connection: Connection, claim: Claim) -> Found:
+    async def _send_claim(self, connection: Connection, claim: LeasedClaim) -> Found:
         found = await super()._send_claim(connection, claim)
         if found.result == "unknown":
             found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
@@ -25,7 +25,7 @@ class ResumableExecution(AtMostOnceExecution):
         found = await super()._wait_for_outcome(found, is_disconnected)
         return Found("free") if found.result == "unknown" else found
 
-    def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
+    def _record(self, claim: LeasedClaim, decision: Decision, response: Response | None) -> Write:
         """Any attempt's success counts. Otherwise a slow handler with an impatient client would never finish."""
         if response is None or claim.first_token is None or not decision.is_conclusive:
             return super()._record(claim, decision, response)

@@ -58,7 +58,7 @@ class TransactionalExecution(Execution):
             ) from None
 
     async def _begin_and_claim(self) -> Found | None:
-        await self._connection.begin(nested=self._connection.is_enclosed)
+        await self._connection.begin(nested=self._connection.has_outer_transaction)
         self._is_open = True
         self._connection.keep_loaded_objects()
         if self._identity is not None or self._gateway_claim is not None:
@@ -109,15 +109,15 @@ class TransactionalExecution(Execution):
                 await self.roll_back()
 
     async def _end_transaction(self, response: Response | None, ending: Ending) -> Response | None:
-        if self._connection.misuse is not None and response is not None and response.status < 500:
-            raise self._connection.misuse
+        if self._connection.usage_error is not None and response is not None and response.status < 500:
+            raise self._connection.usage_error
         declared = self.declared_outcome(response)
         self._check(declared)
         decision = settle(self.settings, response, declared, ending, commits_errors=self.commits_errors)
         if decision.commits and response is not None:
-            record = response if decision.outcome == "completed" else None
+            response_to_store = response if decision.outcome == "completed" else None
             try:
-                found = await self._run("complete", self._commit(record))
+                found = await self._run("complete", self._commit(response_to_store))
             except _AbortedError:
                 if response.status < 400:
                     raise TransactionError(
@@ -127,7 +127,7 @@ class TransactionalExecution(Execution):
                 decision = settle(self.settings, response, declared, Ending.ABORTED)
             else:
                 if found is None:
-                    self._count_execution("failed" if record is None else "executed")
+                    self._count_execution("failed" if response_to_store is None else "executed")
                     return None
                 await self.roll_back()
                 return await self._decide_from(found) or self.reject(ProblemError("not-committed"))
@@ -142,7 +142,7 @@ class TransactionalExecution(Execution):
     async def _prepare_rollback(self, status: int) -> None:
         """Called before the transaction rolls back because of a status that the handler has returned."""
 
-    async def _commit(self, record: Response | None) -> Found | None:
+    async def _commit(self, response_to_store: Response | None) -> Found | None:
         """Commits the writes, with a record or without. Returns what holds the key instead, if anything does."""
         if not self._is_open:
             raise ended_by_application()
@@ -155,7 +155,7 @@ class TransactionalExecution(Execution):
                 found = await self._claim_key()
                 if found is not None:
                     return found
-            await self._finish_claim(record)
+            await self._finish_claim(response_to_store)
         except Exception as error:
             if sqlstate(error) == _IN_FAILED_TRANSACTION:
                 raise _AbortedError from None
@@ -164,18 +164,20 @@ class TransactionalExecution(Execution):
         self._is_open = False
         return None
 
-    async def _finish_claim(self, record: Response | None) -> None:
+    async def _finish_claim(self, response_to_store: Response | None) -> None:
         functions = self.store.functions
-        if self._gateway_claim is not None and record is not None:
+        if self._gateway_claim is not None and response_to_store is not None:
             # Without a record, the gateway decides by the response's status.
-            if not await functions.complete_for_gateway(self._connection, self._gateway_claim, record, self.settings):
+            if not await functions.complete_for_gateway(
+                self._connection, self._gateway_claim, response_to_store, self.settings
+            ):
                 raise ProblemError("not-committed")
         elif self._identity is not None:
             operation_id = self._identity.operation_id
-            if record is None:
+            if response_to_store is None:
                 is_current = await functions.finish(self._connection, operation_id, "released")
             else:
-                is_current = await functions.complete(self._connection, operation_id, record, self.settings)
+                is_current = await functions.complete(self._connection, operation_id, response_to_store, self.settings)
             if not is_current:
                 raise ended_by_application()
 

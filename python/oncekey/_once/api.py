@@ -14,7 +14,7 @@ from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection, Pool, transaction
 from oncekey._errors import ConfigurationError, TransactionError
 from oncekey._once import values
-from oncekey._once.call import Call
+from oncekey._once.call import TransactionalCall
 from oncekey._operation import Operation, OperationContext, Scope, ScopePart, current_context, encode_scope, to_text
 from oncekey._options import Settings
 from oncekey._store.functions import Identity
@@ -135,7 +135,7 @@ async def aonce(
     return cast(T, await call.run(function, *args))
 
 
-class _OnceCall(Call):
+class _OnceCall(TransactionalCall):
     _is_joined = False
 
     def __init__(

@@ -23,7 +23,7 @@ from oncekey._store.functions import Found, Functions, Identity
 _functions = cache(Functions)
 
 
-class Call:
+class TransactionalCall:
     """`name` is that of the public function, such as `once` or `astep`. Only the `a` forms are asynchronous."""
 
     may_have_committed = False
@@ -141,8 +141,8 @@ class Call:
 
     async def _commit(self, connection: Connection, result: object) -> Any:
         """Returns the result as a replay will."""
-        if connection.misuse is not None:
-            raise connection.misuse
+        if connection.usage_error is not None:
+            raise connection.usage_error
         body = values.encode_result(result)
         if len(body) > self._settings.max_response_size:
             raise ValueError(f"the result exceeds max_response_size ({self._settings.max_response_size} bytes)")

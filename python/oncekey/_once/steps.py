@@ -15,7 +15,7 @@ from oncekey._drivers.base import Connection, Pool, ended_by_application
 from oncekey._errors import OncekeyError, TransactionError
 from oncekey._messages import Response
 from oncekey._once import values
-from oncekey._once.call import Call
+from oncekey._once.call import TransactionalCall
 from oncekey._options import LONGEST_RETENTION, Settings
 from oncekey._store.functions import Identity
 
@@ -62,7 +62,7 @@ class Attempt:
                 self.has_progress = True
 
 
-class _StepCall(Call):
+class _StepCall(TransactionalCall):
     def __init__(
         self, method: str, source: Connection | Pool, route: Settings, operation: Identity | None, name: str
     ) -> None:

@@ -86,7 +86,7 @@ class Found:
 
     result: Literal["claimed", "free", "in_progress", "completed", "unknown", "key_reused"]
     response: Response | None = None
-    # In seconds, for a running claim that has a lease. They are None for the claim of an open transaction.
+    # In seconds, for a running leased claim. They are None for an in-transaction claim.
     claim_age: float | None = None
     lease_left: float | None = None
     # What the attempts of a resumable operation share, if the result is `claimed`.
@@ -109,7 +109,7 @@ class Stats:
 class Functions:
     """The functions of one schema in one database. Calls run in the connection's transaction, if it has one.
 
-    An operation's ID and a token identify a claim with a lease. Without a token, it is the transaction's own claim.
+    An operation's ID and a token identify a leased claim. Without a token, it is an in-transaction claim.
     """
 
     def __init__(self, schema: str) -> None:
@@ -181,7 +181,7 @@ class Functions:
     async def complete_lease(
         self, connection: Connection, operation_id: str, response: Response, settings: Settings, token: str
     ) -> bool:
-        """Like `complete`, for a claim with a lease. Returns False if it is no longer current."""
+        """Like `complete`, for a leased claim. Returns False if it is no longer current."""
         lines, body = _recorded_parts(response, settings)
         (is_current,) = await self._call(connection, _COMPLETE_LEASE, operation_id, token, response.status, lines, body)
         if not is_current:

@@ -85,11 +85,11 @@ class AtomicRequestExecution(TransactionalExecution):
             self._has_statement_failed = True
             if sqlstate(error) != _ACTIVE_TRANSACTION or "transaction" not in str(sql).lower():
                 raise
-            self._connection.misuse = TransactionError(
+            self._connection.usage_error = TransactionError(
                 f'{self.route} sets its own isolation level, but under ONCEKEY["TRANSACTIONAL"] the claim comes first '
                 "in its transaction; make the view at-most-once with @idempotent(transactional=False)"
             )
-            raise self._connection.misuse from error
+            raise self._connection.usage_error from error
 
     def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
         if self._connection.is_aborted():
@@ -116,7 +116,7 @@ class AtomicRequestExecution(TransactionalExecution):
         await super().roll_back(error)
         if error is not None and self._watch is not None and sqlstate(error).startswith("40"):
             # Middleware may answer such an error by calling the view again. Those writes need a record too.
-            await self._connection.begin(nested=self._connection.is_enclosed)
+            await self._connection.begin(nested=self._connection.has_outer_transaction)
             self._is_open = True
             self._savepoint = _Savepoint.RETRYING
 
@@ -179,13 +179,13 @@ class AtomicRequestExecution(TransactionalExecution):
             return not run_sync(self._connection.has_writes(self.settings.schema))
         return False
 
-    async def _commit(self, record: Response | None) -> Found | None:
+    async def _commit(self, response_to_store: Response | None) -> Found | None:
         self._recover()
         if self._savepoint is _Savepoint.RETRYING and not self._connection.is_aborted():
             found = await self._claim_key()
             if found is not None:
                 return found
-        return await super()._commit(record)
+        return await super()._commit(response_to_store)
 
     def _check(self, declared: Outcome | None) -> None:
         """No header may keep the writes from committing."""

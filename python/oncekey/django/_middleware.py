@@ -118,7 +118,7 @@ class IdempotencyMiddleware:
             return None
         if not config.is_listed(request.path_info):
             if _messages.has_key_header(request, config.settings):
-                state.omission = 'ONCEKEY["PATHS"] does not list it. Add it there'
+                state.unprotected_reason = 'ONCEKEY["PATHS"] does not list it. Add it there'
             return None
         message = _messages.to_request(request, config.settings)
         has_key = message.may_have_key(config.settings)
@@ -129,7 +129,7 @@ class IdempotencyMiddleware:
         if encode_scope(scope) is None:
             # The view knows how to refuse a caller who is not signed in, and some views need no caller.
             if has_key:
-                state.omission = _NO_CALLER
+                state.unprotected_reason = _NO_CALLER
             ensure_operation()
             return None
         if has_key and config.transactional_settings is not None and is_atomic_request(view):
@@ -149,20 +149,20 @@ class IdempotencyMiddleware:
 
     def _finish(self, request: HttpRequest, state: RequestState, response: HttpResponseBase) -> HttpResponseBase:
         if state.is_bypassed and _is_listed_with_key(request):
-            state.omission = _BYPASSED
-        if state.omission is not None and response.status_code < 300:
-            self._report_unprotected(_messages.route_of(request), state.omission)
+            state.unprotected_reason = _BYPASSED
+        if state.unprotected_reason is not None and response.status_code < 300:
+            self._report_unprotected(_messages.route_of(request), state.unprotected_reason)
         return state.finish(response)
 
-    def _report_unprotected(self, route: str, omission: str) -> None:
-        if omission is _NO_CALLER:
+    def _report_unprotected(self, route: str, unprotected_reason: str) -> None:
+        if unprotected_reason is _NO_CALLER:
             _metrics.requests.labels(route, "no_scope").inc()
         if route not in self._reported_routes and configuration().settings.enabled:
             self._reported_routes.add(route)
             # The path is listed and so looks protected. This is an error, so that error trackers report it.
-            level = logging.ERROR if omission in (_NO_CALLER, _BYPASSED) else logging.WARNING
+            level = logging.ERROR if unprotected_reason in (_NO_CALLER, _BYPASSED) else logging.WARNING
             message = '%s ran unprotected, because %s. If it needs no protection, add it to ONCEKEY["EXEMPT_PATHS"].'
-            logger.log(level, message, route, omission)
+            logger.log(level, message, route, unprotected_reason)
 
 
 def _find_scope(request: HttpRequest, view: Callable[..., Any]) -> object:

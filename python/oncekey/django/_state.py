@@ -57,7 +57,7 @@ class Skipped(BaseException):
 class RequestState(OperationContext):
     """One request. Apart from `note_disconnect`, its methods use the database, so they run in the request's thread."""
 
-    omission: str | None = None
+    unprotected_reason: str | None = None
     """Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected."""
 
     is_bypassed = True
@@ -85,8 +85,8 @@ class RequestState(OperationContext):
         if config.settings.enabled and _messages.has_key_header(self._request, config.settings):
             _messages.keep_body(self._request, config.settings.max_request_size)
         self._connection = DjangoConnection(connections[config.alias])
-        self._connection.is_enclosed = self._connection.in_transaction()
-        self._is_in_test_case = self._connection.native.in_atomic_block and not self._connection.is_enclosed
+        self._connection.has_outer_transaction = self._connection.in_transaction()
+        self._is_in_test_case = self._connection.native.in_atomic_block and not self._connection.has_outer_transaction
 
     def note_disconnect(self) -> bool:
         """Ends the wait of a duplicate. Returns whether the view may be cancelled."""
@@ -98,7 +98,7 @@ class RequestState(OperationContext):
 
         `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
         """
-        self.omission, self.is_bypassed = None, False
+        self.unprotected_reason, self.is_bypassed = None, False
         scope = _sessions.hide_session_key(self._request, scope)
         if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
             # The view is called again after its exception, which has freed the key.
@@ -146,7 +146,7 @@ class RequestState(OperationContext):
                 f"{route} is resumable, so each step must commit by itself, but it is called inside a transaction. "
                 + NON_ATOMIC_ADVICE
             )
-        if self._connection.is_enclosed or not self._connection.native.settings_dict["ATOMIC_REQUESTS"]:
+        if self._connection.has_outer_transaction or not self._connection.native.settings_dict["ATOMIC_REQUESTS"]:
             raise ConfigurationError(
                 f"{route} is called inside a transaction, but an at-most-once route commits its claim before the view "
                 "and its record after it. Use ATOMIC_REQUESTS instead of middleware that opens a transaction, put "
@@ -232,17 +232,19 @@ class RequestState(OperationContext):
         if response.status_code < 400 and self._needs_session(execution):
             # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
             _sessions.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())
-        record = _messages.to_response(response, execution.settings)
+        response_to_store = _messages.to_response(response, execution.settings)
         is_stream = response.streaming and not isinstance(response, FileResponse)
         # A stream that declares its outcome, such as an endless feed, has done its work.
-        is_working = is_stream and execution.declared_outcome(record) is None
-        if not (is_working and execution.records_body(record, self._ending)):
-            replacement = run_sync(execution.finish(record, self._ending))
+        is_working = is_stream and execution.declared_outcome(response_to_store) is None
+        if not (is_working and execution.records_body(response_to_store, self._ending)):
+            replacement = run_sync(execution.finish(response_to_store, self._ending))
             if replacement is not None:
                 return self._answer_instead(replacement)
         if is_stream and isinstance(response, StreamingHttpResponse):
-            self._stream = Stream(response, execution, record)
-        _messages.update_headers(response, record.headers, execution.client_headers(record.headers))
+            self._stream = Stream(response, execution, response_to_store)
+        _messages.update_headers(
+            response, response_to_store.headers, execution.client_headers(response_to_store.headers)
+        )
         return response
 
     def _needs_session(self, execution: Execution) -> bool:

@@ -32,11 +32,11 @@ _serving = threading.local()
 
 
 class Stream:
-    """Takes over the content of `response`. If `execution` is still running, it finishes with `record` and the body."""
+    """Takes over the content of `response`. A running `execution` finishes with `response_to_store` and the body."""
 
-    def __init__(self, response: StreamingHttpResponse, execution: Execution, record: Response) -> None:
+    def __init__(self, response: StreamingHttpResponse, execution: Execution, response_to_store: Response) -> None:
         self._execution = execution
-        self._record = record
+        self._response_to_store = response_to_store
         self._copy = BodyCopy(execution.settings.max_response_size)
         self._context = GeneratorContext()
         self._context.operation = execution.operation()
@@ -168,8 +168,8 @@ class Stream:
 
     def _finish(self, ending: Ending) -> None:
         if self._execution.state is State.RUNNING:
-            self._record.body = self._copy.join()
-            run_sync(self._execution.finish(self._record, ending))
+            self._response_to_store.body = self._copy.join()
+            run_sync(self._execution.finish(self._response_to_store, ending))
 
     def _log_failure(self) -> None:
         logger.exception("the response of %s failed after the client had disconnected", self._execution.route)

@@ -27,7 +27,7 @@ class Skipped(HTTPException):
         super().__init__(409, "Not a failure: oncekey answers in place of the handler, as with a replay.")
 
 
-class Handler(Enum):
+class HandlerDecision(Enum):
     """What oncekey has decided about the handler."""
 
     UNDECIDED = auto()  # The dependency has not been reached. On a route without one, it never is.
@@ -38,7 +38,7 @@ class Handler(Enum):
 class RouteCall:
     """One pass of a request through the routes. Middleware can cause several for one `RequestState`."""
 
-    handler = Handler.UNDECIDED
+    handler_decision = HandlerDecision.UNDECIDED
 
     _execution: Execution | None = None
     _problem: ProblemError | None = None  # Why the request was refused before authentication.
@@ -64,14 +64,14 @@ class RouteCall:
                     await self._body.read_all(route.settings.max_request_size)
                     self._admission = await route.database.store().admit()
             await self._call(app)
-            while self.handler is Handler.SKIPPED:
+            while self.handler_decision is HandlerDecision.SKIPPED:
                 # The dependencies have exited, so a duplicate holds none of the application's connections.
                 reply = await self._decide()
                 if reply is not None:
                     await send_response(reply, self._send)
                     return
                 # The duplicate has waited, and its key is free again.
-                self.handler = Handler.UNDECIDED
+                self.handler_decision = HandlerDecision.UNDECIDED
                 self._body.rewind()
                 self._scope.clear()
                 self._scope.update(unrouted_scope)
@@ -79,7 +79,7 @@ class RouteCall:
         finally:
             self._leave_admission()
             self._scope.pop(CALL, None)  # They refer to each other.
-            if self.handler is Handler.RUNS:
+            if self.handler_decision is HandlerDecision.RUNS:
                 self.state.leave_route()
 
     async def start(self, route: ProtectedRoute, scope: object, db: object) -> None:
@@ -98,7 +98,7 @@ class RouteCall:
             )
         finally:
             self._leave_admission()
-        self.handler = Handler.RUNS if may_run else Handler.SKIPPED
+        self.handler_decision = HandlerDecision.RUNS if may_run else HandlerDecision.SKIPPED
         if not may_run:
             raise Skipped
 
@@ -106,11 +106,11 @@ class RouteCall:
         try:
             await app(self._scope, self._receive, self._send_own)
         except BaseException as error:
-            if self.handler is Handler.RUNS:
+            if self.handler_decision is HandlerDecision.RUNS:
                 if isinstance(error, Exception) and self.state.has_commit_failed:
                     return
                 self.state.note_error(error)
-            if self.handler is not Handler.SKIPPED or not isinstance(error, Exception):
+            if self.handler_decision is not HandlerDecision.SKIPPED or not isinstance(error, Exception):
                 raise
             # The route is only unwinding, and the client must get the recorded response.
             logger.warning("a dependency failed while its handler was being skipped", exc_info=True)
@@ -138,13 +138,13 @@ class RouteCall:
         assert route is not None
         self._execution = route.create_execution(self._read_request())
         self._problem = body_too_large(route.settings)
-        self.handler = Handler.SKIPPED
+        self.handler_decision = HandlerDecision.SKIPPED
         raise Skipped
 
     def _send_own(self, message: Message) -> Awaitable[None]:
-        if self.handler is Handler.RUNS:
+        if self.handler_decision is HandlerDecision.RUNS:
             return self.state.relay(message, self._send)
-        return self._send(message) if self.handler is Handler.UNDECIDED else discard(message)
+        return self._send(message) if self.handler_decision is HandlerDecision.UNDECIDED else discard(message)
 
     def _may_have_key(self, route: ProtectedRoute) -> bool:
         return self._read_request().may_have_key(route.current_settings())

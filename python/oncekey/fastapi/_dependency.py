@@ -11,7 +11,7 @@ from starlette.requests import HTTPConnection
 from oncekey._errors import ConfigurationError
 from oncekey._operation import ensure_operation
 from oncekey._options import SAFE_METHODS, Settings
-from oncekey.fastapi._call import CALL, Handler, RouteCall
+from oncekey.fastapi._call import CALL, HandlerDecision, RouteCall
 from oncekey.fastapi._connections import Database
 from oncekey.fastapi._routes import Protection
 from oncekey.fastapi._transaction import RouteTransaction
@@ -50,7 +50,7 @@ class Dependency(Protection):
         route = call.routes.find(request.scope)
         if route is None or self not in route.protections:
             raise ConfigurationError(f"cannot find oncekey among the declared dependencies of {request.url.path}")
-        if route.protection is not self or call.handler is Handler.RUNS:
+        if route.protection is not self or call.handler_decision is HandlerDecision.RUNS:
             if route.protection is self and isinstance(call.state.execution, RouteTransaction):
                 call.state.execution.check_repeated_call(db)
             yield

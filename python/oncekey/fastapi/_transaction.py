@@ -31,11 +31,11 @@ class RouteTransaction(TransactionalExecution):
         """
         if db is not self._connection.native or not self._is_open:
             # Storing the error fails the request even if the route class catches it.
-            self._connection.misuse = TransactionError(
+            self._connection.usage_error = TransactionError(
                 f"{self.route} was called again outside the transaction that holds its key, so nothing was committed; "
                 "let the client retry, or retry in middleware instead of a route class"
             )
-            raise self._connection.misuse
+            raise self._connection.usage_error
 
     async def _prepare_rollback(self, status: int) -> None:
         # The rollback expires a session's objects, but the response's background tasks may still read them.

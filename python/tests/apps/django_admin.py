@@ -94,7 +94,7 @@ def lose(key: str, path: str = "/payments", namespace: str = "shop") -> str:
 
 
 def record_error(key: str, lease: str | None) -> None:
-    """Leaves a recorded 500. Without a lease, it commits in the application's transaction."""
+    """Leaves a recorded 500. An in-transaction claim commits with the application's rows."""
     claim = "oncekey.claim('7', %s, sha256(''), namespace => 'shop', path => %s, lease => %s::interval, token => %s)"
     token = uuid4()
     [(operation_id,)] = sql(f"SELECT operation_id FROM {claim}", key, f"/{key}", lease, token)
