@@ -2,8 +2,9 @@
 
     claim, COMMIT │ the handler, untouched │ complete, COMMIT
 
-The claim and the outcome are one statement each, which commits by itself. If the process dies between them, the
-lease passes and the outcome is unknown. The key is then blocked until someone resolves it.
+These routes use a leased claim. The claim and the outcome are each written by a statement that commits by itself. If
+the process dies between the two, the lease expires and the outcome is unknown. The key is then blocked until someone
+resolves it.
 """
 
 import os
@@ -25,22 +26,28 @@ _METRIC_OUTCOMES = {"completed": "executed", "failed": "failed", "released": "fa
 
 @dataclass
 class LeasedClaim:
-    """One try to get a claim. A thread may go on with it after the request has given up."""
+    """Tracks one request's try to get a leased claim.
+
+    The request shares this object with the database call, which may go on in a thread after the request has timed out.
+    """
 
     identity: Identity
     token: str  # 32 hexadecimal digits, which PostgreSQL takes as a UUID.
     is_granted: bool = False
-    unanswered: int = 0  # The calls that may have made the claim, or may still make it.
+    # The number of claim calls without a result. Each may have made the claim, or may still make it.
+    unanswered: int = 0
     is_given_up: bool = False
     first_token: str | None = None  # The token of a resumable operation's first attempt.
 
     @property
     def is_takeover(self) -> bool:
-        """Whether an earlier attempt may have taken effect."""
+        """Whether this claim resumes an operation that an earlier attempt began, and that may have taken effect."""
         return self.first_token is not None and self.first_token.replace("-", "") != self.token
 
 
 class AtMostOnceExecution(Execution):
+    """Commits a leased claim before the handler runs, and records the outcome afterwards."""
+
     _held: LeasedClaim | None = None
 
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
@@ -57,14 +64,19 @@ class AtMostOnceExecution(Execution):
             self._held = claim
             return None
         finally:
+            # If the handler will not run, undo any claim that we may have made. Otherwise it would block the key.
             if self._held is not claim:
                 claim.is_given_up = True
                 if claim.unanswered or claim.is_granted:
                     self.store.write_later(self._abandonment(claim))
 
     async def _try_claim(self, connection: Connection, claim: LeasedClaim) -> Found:
-        """If it is repeated after a lost acknowledgement, the token identifies the claim as ours."""
-        # This may run in a thread. It counts first, so that the request either sees the call or prevents it.
+        """Sends the claim once, and notes the result in `claim`.
+
+        This is safe to repeat after a lost acknowledgement, because the database recognizes our claim by its token.
+        """
+        # The request can time out while this runs in another thread. Increment `unanswered` before reading
+        # `is_given_up`. Then either we stop here, or the request sees the count and undoes our claim.
         claim.unanswered += 1
         if claim.is_given_up:
             raise TimeoutError
@@ -81,6 +93,7 @@ class AtMostOnceExecution(Execution):
         return self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
 
     def _abandonment(self, claim: LeasedClaim) -> Write:
+        """Returns a write that undoes `claim`, even if the claim reaches the database only after that write."""
         operation_id = claim.identity.operation_id
         functions = self.store.functions
         return Write(operation_id, lambda connection: functions.abandon(connection, operation_id, claim.token))
@@ -91,7 +104,10 @@ class AtMostOnceExecution(Execution):
             await self.store.write(self._abandonment(self._held))
 
     def records_body(self, response: Response, ending: Ending) -> bool:
-        """Any other outcome is written before the client gets the response, because it may retry at once."""
+        """Returns True if the response will be recorded as `completed`, the only outcome that stores a body.
+
+        Any other outcome is written before the response is sent, because the client may retry at once.
+        """
         return self.has_claim and self._decide(response, ending).outcome == "completed"
 
     def _decide(self, response: Response | None, ending: Ending) -> Decision:
@@ -100,12 +116,16 @@ class AtMostOnceExecution(Execution):
         return settle(self.settings, response, self.declared_outcome(response), ending, has_progress=has_progress)
 
     async def _settle(self, response: Response | None, ending: Ending) -> None:
-        """Never raises a database error, because the client should get the response in any case."""
+        """Chooses the outcome and writes it to the record.
+
+        A failed write is repeated in the background instead of raising, so that the client still gets the response.
+        """
         claim = self._held
         if claim is None:
             return
         if self.store.may_lose_claims:
-            # Only in Django's `TestCase`, where the view's rollback has undone the claim too.
+            # In Django's `TestCase`, the view's rollback may have undone the claim too. Claim the key again, so that
+            # there is a record to write the outcome to.
             await self._call_store("claim", lambda own: self._try_claim(own, claim))
         decision = self._decide(response, ending)
         if decision.outcome == "unknown":
@@ -114,17 +134,21 @@ class AtMostOnceExecution(Execution):
         self._count(_METRIC_OUTCOMES[decision.outcome])
         await self.store.write(self._record(claim, decision, response))
         if claim.unanswered and decision.outcome in ("failed", "released"):
-            # The key is free again, so a call on a lost connection could still claim it.
+            # An earlier claim call got no answer, and may still reach the database. Abandon its token, or that late
+            # call would claim the key that we have just freed.
             self.store.write_later(self._abandonment(claim))
 
     def _log_unknown(self, operation_id: str, reason: str, response: Response | None) -> None:
         logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, reason)
 
     def _record(self, claim: LeasedClaim, decision: Decision, response: Response | None) -> Write:
-        # The write may wait in memory for a long time, so it keeps only what it needs.
+        """Returns the write that stores `decision`, and the response if the outcome is `completed`."""
+        # Copy the values that `write` needs. It may wait in memory for a long time, and would otherwise keep the whole
+        # request alive through `self` and `claim`.
         operation_id, token = claim.identity.operation_id, claim.token
         functions, settings = self.store.functions, self.settings
-        # A resumable attempt that fails has often been replaced by the next one, so that is not reported.
+        # Warn if the database rejects the outcome because the claim is no longer ours. Do not warn for a release, or on
+        # a resumable route, where it is normal for a retry to have replaced a failing attempt.
         must_be_current = decision.outcome != "released" and claim.first_token is None
 
         async def write(connection: Connection) -> bool:

@@ -42,13 +42,13 @@ _RESERVED_HEADERS = frozenset({b"idempotent-replayed", b"oncekey-operation-id", 
 
 
 class State(Enum):
-    UNCLAIMED = auto()  # The handler may not run yet.
-    RUNNING = auto()  # The handler may run, and its outcome is open.
+    UNCLAIMED = auto()  # The key is not claimed yet, so the handler must wait.
+    RUNNING = auto()  # The handler is allowed to run, and no outcome has been chosen yet.
     FINISHED = auto()
 
 
 class Execution(ABC):
-    """One request to a protected route, from its claim to its record. Each mode has a subclass."""
+    """Takes one request to a protected route from its claim to its record. Each mode has a subclass."""
 
     state = State.UNCLAIMED
     attempt: Attempt | None = None  # Only a running resumable route has one.
@@ -69,21 +69,27 @@ class Execution(ABC):
 
     @abstractmethod
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
-        """Claims the key, if there is one. Returns None if the handler may run."""
+        """Claims the request's key, if it has one.
+
+        Returns None if the handler may run, and otherwise the state of the key that prevents it.
+        """
 
     @abstractmethod
     async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
-        """Has `settle` choose the outcome, and writes it. Returns what `finish` returns."""
+        """Chooses the outcome with `settle`, and writes it.
+
+        Returns a response to send instead of the handler's, or None.
+        """
 
     def records_body(self, response: Response, ending: Ending) -> bool:
-        """Returns whether `finish` should wait until the response's body has been sent."""
+        """Returns whether the record needs the response's body, so that the caller must collect it before `finish`."""
         return False
 
     async def roll_back(self, error: BaseException | None = None) -> None:  # noqa: B027, because most modes have none
         """Rolls the mode's transaction back, if it is still open. `error` is what the handler raised."""
 
     async def prepare_rendering(self) -> None:  # noqa: B027, because only a transaction can be in the way
-        """Called between a Django view and the rendering of its response, which may use the database."""
+        """Makes the connection usable for queries. Called between a Django view and the rendering of its response."""
 
     async def abandon(self) -> None:
         """Frees the key, for a handler that has not begun and never will."""
@@ -91,7 +97,7 @@ class Execution(ABC):
 
     @property
     def has_claim(self) -> bool:
-        """Whether the handler is running for a key."""
+        """Whether the handler is running under a claim. It is False for a request without a key."""
         return self.state is State.RUNNING and self._operation is not None
 
     async def start(self, scope: object, connection: Connection | None = None) -> bool:
@@ -125,9 +131,11 @@ class Execution(ABC):
     async def decide(self, is_disconnected: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the response for a request that must not run, or None if its key has become free.
 
-        A duplicate waits for at most `duplicate_wait`, 10 seconds by default, and not for a claim older than that.
-        A different request gets `key-reused` at once. Only an open transaction hides its request, so that it waits.
-        On a resumable route, an attempt that ends as unknown frees the key for its waiter.
+        A duplicate waits for at most `duplicate_wait`, 10 seconds by default. It also stops waiting once a leased claim
+        is that old. On a resumable route, a waiting duplicate may run if the other attempt ends as unknown.
+
+        A different request with the same key gets `key-reused`. It gets that at once, except from an in-transaction
+        claim, whose fingerprint is not visible until the commit.
         """
         assert self._refusal is not None
         try:
@@ -145,7 +153,9 @@ class Execution(ABC):
         try:
             return await self._settle(response, ending)
         finally:
-            self.store.was_active = True  # A slow request can end as unknown after the report that its start caused.
+            # Ask for another check for unknown outcomes. The check that `start` asked for may have run before this
+            # request ended.
+            self.store.was_active = True
             if self._operation is not None:
                 overhead = self._claim_seconds + time.perf_counter() - started
                 _metrics.histogram(_metrics.overhead_duration, self.route).observe(overhead)
@@ -172,6 +182,7 @@ class Execution(ABC):
         logger.warning("ignoring a response header of %s: %s", self.route, error)
 
     def reject(self, problem: ProblemError) -> Response:
+        """Counts a problem in the metrics, and returns it as the response for the client."""
         self._count(_PROBLEM_OUTCOMES.get(problem.code, "rejected"))
         _metrics.problems.labels(self.route, problem.code).inc()
         operation_id = self._identity.operation_id if self._identity else None
@@ -187,7 +198,7 @@ class Execution(ABC):
         return [line for line in headers if line[0] not in reserved] + self._own_headers()
 
     def _own_headers(self) -> Headers:
-        """Echoes the key and adds the operation ID."""
+        """Returns the headers that oncekey adds to a response: the echoed key and the operation ID."""
         assert self._identity is not None
         return [*self._echoed_key(), (b"oncekey-operation-id", self._identity.operation_id.encode())]
 
@@ -198,7 +209,10 @@ class Execution(ABC):
         return [line for line in self.request.headers if line[0] in self.settings.key_headers]
 
     def _identify(self, scope: object) -> Identity | None:
-        """Returns None if the request runs unprotected. Raises `ProblemError`."""
+        """Derives the request's operation ID and fingerprint, and keeps them in `_identity`.
+
+        Returns None if the request runs unprotected. Raises `ProblemError` if its key, scope or body is not acceptable.
+        """
         self._identity = None
         if not self.settings.enabled:
             return None
@@ -233,7 +247,7 @@ class Execution(ABC):
     def _parse(self) -> _core.Request:
         request = self.request
         if request.is_truncated:
-            # Its fingerprint would make the complete retry a different request.
+            # Refuse an incomplete body. If we stored its fingerprint, the complete retry would get `key-reused`.
             raise ProblemError("request-invalid", "the body ended early", is_recoverable=True)
         if request.body is None:
             raise body_too_large(self.settings)
@@ -253,6 +267,10 @@ class Execution(ABC):
             raise ProblemError("key-invalid", str(error)) from None
 
     async def _decide_from(self, found: Found, is_disconnected: Callable[[], bool] = lambda: False) -> Response | None:
+        """Returns the replay for a key in the state `found`, or None if the key is free.
+
+        Waits first if the key is in progress. Raises `ProblemError` if there is no response to replay.
+        """
         if found.is_unconfirmed:
             found = await self._look_up()
         if found.result == "in_progress":
@@ -273,7 +291,10 @@ class Execution(ABC):
         return replay
 
     async def _wait_for_outcome(self, found: Found, is_disconnected: Callable[[], bool]) -> Found:
-        """Polls until the key is no longer in progress, and holds no connection of oncekey's in between."""
+        """Polls until the key is no longer in progress, and returns its new state.
+
+        Raises `ProblemError` if the wait ends first. oncekey's own connection goes back to its pool between polls.
+        """
         assert self._identity is not None
         wait = self._wait = self._wait or Wait(self.settings)
         if wait.seconds_left(found) > 0:

@@ -1,4 +1,4 @@
-"""Resumable routes. They claim and record like at-most-once routes, but a retry takes an unknown operation over."""
+"""Resumable routes. They claim and record like at-most-once routes, but a retry can resume an unknown operation."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -21,23 +21,32 @@ class ResumableExecution(AtMostOnceExecution):
         return found
 
     async def _wait_for_outcome(self, found: Found, is_disconnected: Callable[[], bool]) -> Found:
-        """A waiter is a retry, so it goes on where the other attempt stopped."""
+        """Waits for the running attempt.
+
+        If that attempt ends as unknown, reports the key as free, so that we resume it.
+        """
         found = await super()._wait_for_outcome(found, is_disconnected)
         return Found("free") if found.result == "unknown" else found
 
     def _record(self, claim: LeasedClaim, decision: Decision, response: Response | None) -> Write:
-        """Any attempt's success counts. Otherwise a slow handler with an impatient client would never finish."""
+        """Returns the write that stores the outcome.
+
+        A conclusive response is stored even if a later attempt has taken over the claim. Otherwise a handler that is
+        slower than its lease would never finish, as long as its client kept retrying.
+        """
         if response is None or claim.first_token is None or not decision.is_conclusive:
             return super()._record(claim, decision, response)
         first_token, fingerprint = claim.first_token, claim.identity.fingerprint
-        identity = replace(claim.identity, fingerprint_with=lambda _: fingerprint)  # The write must not keep the body.
+        # Replace `fingerprint_with`, which refers to the request's body. The write may wait in memory for a long time.
+        identity = replace(claim.identity, fingerprint_with=lambda _: fingerprint)
         functions, settings = self.store.functions, self.settings
 
         async def write(connection: Connection) -> bool:
             if not await functions.complete_any_attempt(
                 connection, identity.operation_id, response, settings, first_token
             ):
-                # It is normal for an overlapping attempt to have come to the same result first.
+                # The database rejected our response. That is normal if an overlapping attempt finished first, so warn
+                # only if no response is recorded, or if one attempt succeeded and the other failed.
                 recorded = (await functions.lookup(connection, identity)).response
                 if recorded is None or (recorded.status < 400) != (response.status < 400):
                     report_rejection(identity.operation_id)

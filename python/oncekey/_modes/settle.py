@@ -1,6 +1,7 @@
 """Decides an operation's outcome from what happened. It is the counterpart of the gateway's `settle`.
 
-There are four outcomes. A response's status gives the first guess, which `settle` then corrects by the mode:
+There are four outcomes. `settle` first looks the response's status up as in this table, and then adjusts the result for
+the route's mode:
 
 | Outcome   | The default statuses                         | A retry                                             |
 |-----------|----------------------------------------------|-----------------------------------------------------|
@@ -9,7 +10,8 @@ There are four outcomes. A response's status gives the first guess, which `settl
 | unknown   | 408, 502, 504, and 503 without `Retry-After` | is refused, or runs again if the route is resumable |
 | completed | all others, such as the 500 of an exception  | gets a replay                                       |
 
-`Mode.TRANSACTIONAL` is a route that asks for it. `Mode.ATOMIC_REQUESTS` is a view under `ONCEKEY["TRANSACTIONAL"]`.
+There are two transactional modes. `Mode.TRANSACTIONAL` is for a route that is declared as transactional.
+`Mode.ATOMIC_REQUESTS` is for a Django view under `ONCEKEY["TRANSACTIONAL"]`.
 
 Nothing here does I/O or knows a framework. `docs/reference/retries.md` has the rules as tables.
 """
@@ -22,44 +24,55 @@ from oncekey._options import Mode, Settings
 
 
 class Ending(Enum):
-    """How the handler ended. The values explain an unknown outcome in the log.
+    """How the handler ended. Each value is the text that the log shows if that ending leaves the outcome unknown.
 
-    Django and transactional routes decide before other middleware sees the response. So `REPLACED` and `FAILED_LATER`
-    arise only on FastAPI's at-most-once and resumable routes, and not under `commits_before_response`.
+    `REPLACED` and `FAILED_LATER` arise only on FastAPI's at-most-once and resumable routes, and not under
+    `commits_before_response`. Everywhere else, the outcome is chosen before other middleware sees the response.
+
     `READ_ONLY`, `CONFLICTED` and `RENDERING_FAILED` arise only under `Mode.ATOMIC_REQUESTS`.
     """
 
     RETURNED = "the handler's response does not show whether it took effect"
-    """Under `Mode.ATOMIC_REQUESTS`, it means that Django would have committed.
+    """The handler returned a response. Under `Mode.ATOMIC_REQUESTS`, this means that Django would have committed.
 
-    A stream must also have come to its end, with or without its client. That is not needed if the work is done before
-    the body: on a transactional route, for a file, and under `Oncekey-Outcome: completed`. A body that is
-    incomplete when the record is written is left out.
+    A streamed response counts as returned only when the stream has ended, even if the client has left. The exceptions
+    are responses whose work is done before the body: those of a transactional route, files, and those with
+    `Oncekey-Outcome: completed`. If their body is incomplete when the record is written, the body is not stored.
     """
 
     RAISED = "the handler raised an exception"
     """The response was made from an exception. Under `Mode.ATOMIC_REQUESTS`, it means that Django has rolled back."""
 
     READ_ONLY = "the view returned without writing anything"
-    """It has no `on_commit` hooks either. Finding that out takes a query, so only a 503 is checked."""
+    """The view returned, wrote nothing, and added no `on_commit` hook.
+
+    Checking this takes a query, so it is done only if the status is 503.
+    """
 
     ABORTED = "a database error undid the handler's writes"
-    """The handler may have caught the error, and may not know that its writes are lost."""
+    """A database error aborted the transaction. The handler may have caught it, unaware that its writes are lost."""
 
     CONFLICTED = "the view had a deadlock or a serialization failure"
-    """The response is from middleware, which may have called the view again in a new transaction."""
+    """A deadlock or a serialization failure rolled the view back.
+
+    The response comes from middleware or an error handler. Middleware may have called the view again in a new
+    transaction.
+    """
 
     RENDERING_FAILED = "the view returned, but its response could not be rendered"
-    """Django would have committed the view's writes. The response is an error handler's."""
+    """The view returned, but rendering raised, so the response comes from an error handler.
+
+    Without oncekey, Django would already have committed the view's writes.
+    """
 
     NOT_STARTED = "the request was refused before its handler, and an earlier attempt may have taken effect"
     """FastAPI's validation refused the request, or Django's `login_required` did under `ONCEKEY["PATHS"]`."""
 
     INTERRUPTED = "the handler was cancelled, or its response did not come to an end"
-    """There is no response. Or a stream raised, or was still running a minute after the client disconnected."""
+    """There is no response, or its stream raised, or was still running a minute after the client disconnected."""
 
     REPLACED = "middleware replaced the handler's success with an error, so it may have rolled back"
-    """The client got no response, or another status than the handler's that is 400 or above."""
+    """The client did not get the handler's response. It got none, or one with a different status of 400 or above."""
 
     FAILED_LATER = (
         "an exception after the response, such as a background task's, passed through a `yield` dependency or "
@@ -75,10 +88,10 @@ class Decision(NamedTuple):
     """Whether the transaction of a transactional route commits the handler's writes."""
 
     is_conclusive: bool = False
-    """Whether the response ends the operation whatever its other attempts did."""
+    """Whether the response completes a resumable operation, regardless of what its other attempts did."""
 
     cause: str = ""
-    """Why the outcome is unknown, as it is stored. People read `describe_cause` of it."""
+    """Why the outcome is unknown, in the wording that is stored. `describe_cause` turns it into text for people."""
 
 
 _HANDLER_FAILED = Decision("unknown", cause="handler failed")
@@ -93,10 +106,12 @@ def settle(
     has_progress: bool = False,
     commits_errors: bool = False,
 ) -> Decision:
-    """Needs only the response's status and headers. `declared` is its `Oncekey-Outcome` (rules Q10 and Q11).
+    """Returns the outcome to record, and whether the handler's writes commit (protocol rules Q10 and Q11).
 
-    A resumable operation `has_progress` if it may have committed a step or derived a key, in any attempt.
-    A transaction `commits_errors` in Django, whose views rely on keeping their writes when they return a 4xx.
+    Only the status and headers of `response` are read. `declared` is the value of its `Oncekey-Outcome` header.
+
+    `has_progress` is True if any attempt of a resumable operation may have committed a step or derived a key.
+    `commits_errors` is True in Django, whose views rely on keeping their writes when they return a 4xx.
     """
     if response is None or ending is Ending.INTERRUPTED:
         return Decision("released") if settings.has_transaction else _HANDLER_FAILED
@@ -114,14 +129,23 @@ def settle(
 
 
 def _settle_atomic_request(status: int, outcome: Outcome, declared: Outcome | None, ending: Ending) -> Decision:
-    """Django would commit whatever the status is. So only a status that asks for a retry may execute again."""
+    """Decides for a view whose writes `ATOMIC_REQUESTS` would commit, whatever the response's status is.
+
+    A retry would repeat those writes, so the response is normally recorded, even a 500. The key is freed only if the
+    status asks for a retry, or if the view has left no writes.
+    """
     if ending is Ending.READ_ONLY and status == 503 and declared is None:
-        return Decision("released", commits=True)  # After a 502 or 504, a provider may have acted.
+        # The view wrote nothing, so a retry is safe. This does not extend to a 502 or 504, after which an external
+        # service may have acted.
+        return Decision("released", commits=True)
     if ending is Ending.CONFLICTED and status >= 500:
-        return Decision("released", commits=True)  # Nobody has finished the operation. An error log still commits.
+        # The view was rolled back, so let a retry run. Still commit what middleware wrote afterwards, such as a row in
+        # an error log.
+        return Decision("released", commits=True)
     # A 408 frees the key too, because clients would take a replayed 408 for a refusal, and move on to a new key.
     if outcome in ("failed", "released") or (status == 408 and declared is None):
-        # Only the view itself can ask for a retry that repeats its writes.
+        # Free the key. If rendering failed, roll back too: the status then comes from an error handler, so the view
+        # never asked for a retry that would repeat its writes.
         return Decision("released", commits=ending is not Ending.RENDERING_FAILED)
     return Decision("completed", commits=True)
 
@@ -129,22 +153,26 @@ def _settle_atomic_request(status: int, outcome: Outcome, declared: Outcome | No
 def _settle_transaction(
     status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, commits_errors: bool
 ) -> Decision:
+    """Decides for an in-transaction claim. Whatever is not recorded as `completed` frees the key."""
     has_returned = ending is Ending.RETURNED
     if ending is Ending.ABORTED and status < 400:
-        return Decision("released")  # A retry must not be told of a success whose writes are lost.
+        return Decision("released")  # Do not record a success whose writes are lost, or every retry would replay it.
     if declared is None and status >= 500:
         return Decision("released")
     if outcome == "completed":
         keeps_writes = status < 400 or declared == "completed" or commits_errors
         return Decision("completed", commits=has_returned and keeps_writes)
     if outcome == "released" and declared is None and commits_errors:
-        return Decision("released", commits=has_returned)  # A 401 may have counted a failed login.
+        # Free the key, but commit what the view wrote. For example, a view that returns 401 may have counted a failed
+        # login.
+        return Decision("released", commits=has_returned)
     return Decision("released")
 
 
 def _settle_lease(
     mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, has_progress: bool
 ) -> Decision:
+    """Decides for a leased claim, where oncekey cannot roll the handler's writes back."""
     says_saved = status < 400 if declared is None else declared == "completed"
     if says_saved and ending in (Ending.REPLACED, Ending.FAILED_LATER):
         return _HANDLER_FAILED
@@ -154,7 +182,9 @@ def _settle_lease(
         if status >= 500 or outcome == "failed":
             outcome = "unknown"  # The operation stays open for a retry.
         elif has_progress and not is_conclusive:
-            outcome = "unknown"  # A replayed error could hide a charge, and send the client to a new key.
+            # Keep the operation open, because an earlier part of it may have charged a card. If we replayed this error,
+            # the client would start again with a new key and pay twice.
+            outcome = "unknown"
     if outcome == "unknown":
         return Decision("unknown", cause=f"upstream status {status}" if status >= 400 else "reported by upstream")
     return Decision(outcome, is_conclusive=is_conclusive)

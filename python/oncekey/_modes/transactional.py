@@ -25,16 +25,18 @@ _IN_FAILED_TRANSACTION = "25P02"
 
 
 class _AbortedError(Exception):
-    """The handler caught a database error, after which its transaction can only be rolled back."""
+    """Raised if the handler caught a database error, after which its transaction can only be rolled back."""
 
 
 class TransactionalExecution(Execution):
+    """Makes an in-transaction claim, and commits it together with the handler's writes and the response."""
+
     commits_errors = True
     """Whether the writes commit if the handler returns a 4xx. Plain Django commits them, so its views rely on that."""
 
     _connection: Connection
     _gateway_claim: str | None = None
-    _is_open = False  # Whether the transaction is open.
+    _is_open = False  # Whether oncekey has begun the handler's transaction and has not ended it yet.
 
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         assert connection is not None
@@ -49,7 +51,7 @@ class TransactionalExecution(Execution):
         try:
             (line,) = (value for name, value in self.request.headers if name == b"oncekey-claim")
             self._gateway_claim = line.decode()
-            # A claim starts with its operation ID.
+            # The header's first 32 characters are the operation ID, in hexadecimal.
             self._operation = Operation(str(UUID(self._gateway_claim[:32])), encode_scope(scope) or "")
         except ValueError:
             raise ConfigurationError(
@@ -70,7 +72,10 @@ class TransactionalExecution(Execution):
         return found
 
     async def _claim_key(self) -> Found | None:
-        """Returns None if the transaction has the claim, or needs none."""
+        """Claims the key in the open transaction.
+
+        Returns None if that succeeds or the request has no key, and otherwise the state of the key.
+        """
         if self._identity is None:
             return None
         found = await self.store.functions.claim(self._connection, self._identity, self.settings)
@@ -96,7 +101,11 @@ class TransactionalExecution(Execution):
             raise TransactionError(f"{self.route} is transactional, so its outcome cannot be unknown")
 
     async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
-        """Raises `TransactionError` for misuse, and the driver's error if the writes are invalid."""
+        """Commits or rolls back the transaction, and records the outcome.
+
+        Raises `TransactionError` if the handler misused the transaction. Raises the driver's error if the database
+        rejects the handler's writes, as for a violated constraint.
+        """
         try:
             return await self._end_transaction(response, ending)
         except ProblemError as problem:
@@ -143,7 +152,11 @@ class TransactionalExecution(Execution):
         """Called before the transaction rolls back because of a status that the handler has returned."""
 
     async def _commit(self, response_to_store: Response | None) -> Found | None:
-        """Commits the writes, with a record or without. Returns what holds the key instead, if anything does."""
+        """Commits the handler's writes together with `response_to_store`. If that is None, the key is released instead.
+
+        Returns None after a commit. If the handler rolled back and a duplicate has taken the key since, commits nothing
+        and returns the state of the key.
+        """
         if not self._is_open:
             raise ended_by_application()
         try:
@@ -151,7 +164,8 @@ class TransactionalExecution(Execution):
             if state is TransactionState.ABORTED:
                 raise _AbortedError
             if state is TransactionState.RESTARTED:
-                # The rollback freed the key. The claim need not precede the writes, only share their commit.
+                # The handler rolled back, which also undid our claim. Claim the key again in the new transaction. It is
+                # safe to claim after the writes, because they still commit together.
                 found = await self._claim_key()
                 if found is not None:
                     return found
@@ -167,7 +181,8 @@ class TransactionalExecution(Execution):
     async def _finish_claim(self, response_to_store: Response | None) -> None:
         functions = self.store.functions
         if self._gateway_claim is not None and response_to_store is not None:
-            # Without a record, the gateway decides by the response's status.
+            # Complete the gateway's claim. If there is no response to store, we leave that claim alone, and the gateway
+            # settles it by the response's status.
             if not await functions.complete_for_gateway(
                 self._connection, self._gateway_claim, response_to_store, self.settings
             ):
@@ -182,7 +197,10 @@ class TransactionalExecution(Execution):
                 raise ended_by_application()
 
     async def _record_alone(self, response: Response) -> Response | None:
-        """Records the response of a handler whose writes were rolled back, unless a duplicate has taken the key."""
+        """Records an error response in a new transaction, after the handler's writes were rolled back.
+
+        The rollback freed the key. If a duplicate has taken it since, returns the response to send instead of ours.
+        """
         identity = self._identity
         assert identity is not None
         functions = self.store.functions
@@ -203,7 +221,11 @@ class TransactionalExecution(Execution):
                 return other
 
     async def _run(self, op: str, step: Coroutine[Any, Any, T]) -> T:
-        """Runs a step on the handler's connection. A failure that a retry may overcome becomes a problem."""
+        """Runs `step` on the handler's connection, and rolls back if it fails.
+
+        If the request has a claim to make or complete, a temporary database error becomes a `ProblemError`, which tells
+        the client to retry.
+        """
         started = time.perf_counter()
         try:
             return await self.store.run_on(self._connection, step)
@@ -212,7 +234,7 @@ class TransactionalExecution(Execution):
             if not self._connection.is_transient(error) or (self._identity is None and self._gateway_claim is None):
                 raise
             self._log_store_error(op, describe(error))
-            # A serialization failure or a deadlock.
+            # SQLSTATE class 40 means a serialization failure or a deadlock, so nothing was committed.
             if sqlstate(error).startswith("40"):
                 raise ProblemError("not-committed") from None
             _metrics.store_errors.inc()

@@ -27,7 +27,7 @@ class TooManyWaitersError(Exception):
 
 
 class Wait:
-    """The time that one request may spend waiting, in one or several stretches."""
+    """Tracks how much longer one duplicate may wait. If it has to wait several times, they share one time limit."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -36,15 +36,23 @@ class Wait:
         self._delay = _FIRST_DELAY_SECONDS
 
     def seconds_left(self, found: Found) -> float:
-        """Nobody waits for an old claim, because its process may be dead. An open transaction has no age."""
+        """Returns how much of `duplicate_wait` is left.
+
+        For a leased claim, the time counts from the start of the claim if that is earlier, because the owner of an old
+        claim may be dead. An in-transaction claim has no `claim_age`: its open transaction shows that its owner is
+        alive.
+        """
         return self._limit - max(time.monotonic() - self._start, found.claim_age or 0)
 
     def is_long(self) -> bool:
-        """Returns whether the wait has outlasted a burst of duplicates of a fast request."""
+        """Returns whether the request has waited for over a second, longer than duplicates of a fast request do."""
         return time.monotonic() >= self._start + _LONG_WAIT_SECONDS
 
     def next_delay(self, found: Found) -> float:
-        """Returns the seconds until the next poll. They grow, so that a long wait causes little load."""
+        """Returns the seconds until the next poll.
+
+        The delay grows with each call, so that a long wait causes little load.
+        """
         delay = min(self._delay, self.seconds_left(found))
         self._delay = min(self._delay * 1.5, _LONGEST_DELAY_SECONDS)
         return max(delay, 0)
@@ -53,7 +61,8 @@ class Wait:
     def take_place(self, identity: Identity) -> Iterator[None]:
         """Counts the request as a waiter. Raises `TooManyWaitersError` at a limit."""
         with _lock:
-            # One scope may use half of the limit, so that it cannot keep all others from waiting.
+            # Count this scope's waiters double, so that one scope can use only half of the limit. Otherwise one caller
+            # could keep all others from waiting.
             taken = max(_by_scope.total(), 2 * _by_scope[identity.scope])
             if taken >= self._settings.max_waiters_total:
                 raise TooManyWaitersError
@@ -71,7 +80,11 @@ class Wait:
 
 
 def retry_after(found: Found) -> int:
-    """Returns the seconds after which to ask about a running claim again. The older it is, the less that pays."""
+    """Returns the `Retry-After` of an `in-progress` response, in seconds.
+
+    It grows with the age of a leased claim, because an operation that has run for long is unlikely to end soon. It does
+    not reach beyond the end of the lease.
+    """
     if found.claim_age is None or found.lease_left is None:
         return _LEAST_RETRY_AFTER_SECONDS
     seconds = min(max(found.claim_age / 2, _LEAST_RETRY_AFTER_SECONDS), _LONGEST_RETRY_AFTER_SECONDS)

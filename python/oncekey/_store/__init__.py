@@ -1,1 +1,1 @@
-"""oncekey's schema in PostgreSQL: its functions, and the background work that keeps its records in order."""
+"""Access to oncekey's schema in PostgreSQL: calls of its SQL functions, and background work such as sweeps."""

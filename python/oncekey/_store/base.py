@@ -1,4 +1,4 @@
-"""oncekey's own statements, and the background work that repeats those that failed."""
+"""Runs oncekey's own statements with a timeout, and repeats failed writes in the background."""
 
 import math
 import threading
@@ -22,7 +22,8 @@ from oncekey._store.watchdog import Watchdog
 
 Work = Callable[[Connection], Coroutine[Any, Any, T]]
 
-# DROP DATABASE waits five seconds for other connections, so a test suite is never kept from dropping its own.
+# oncekey closes a connection after it has been idle for this long. Keep it under the five seconds that DROP DATABASE
+# waits for other connections, or a test suite could not drop its database.
 IDLE_SECONDS = 3
 
 _TICK_SECONDS = 0.25
@@ -32,7 +33,7 @@ _MAX_BACKLOG_BYTES = 64 * 1024 * 1024
 
 
 class StoreError(Exception):
-    """A call failed or timed out. It may have committed nevertheless, or may still do so."""
+    """A database call failed or timed out. Its write may have committed nevertheless, or may still commit."""
 
 
 @dataclass(eq=False)
@@ -40,13 +41,13 @@ class Write:
     """A write that can be repeated until it succeeds."""
 
     operation_id: str
-    work: Work[bool]  # Returns False if it must be repeated.
-    size: int = 0  # The bytes that it keeps in memory.
+    work: Work[bool]  # Returns True when the write is done, and False if it must be repeated.
+    size: int = 0  # The size of the response body that this write keeps in memory, in bytes.
     deadline: float = 0
 
 
 class Store(ABC):
-    """oncekey's schema in one database, as one process or event loop uses it."""
+    """Runs oncekey's statements and background work in one database. Each process or event loop has its own store."""
 
     may_lose_claims = False
     """Whether a claim can be rolled back together with the handler's writes, as in Django's `TestCase`."""
@@ -64,7 +65,10 @@ class Store(ABC):
 
     @abstractmethod
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        """Runs `work` with autocommit. Raises `TimeoutError` after `timeout` seconds, even if it still runs."""
+        """Runs `work` on a connection in autocommit mode.
+
+        Raises `TimeoutError` after `timeout` seconds, but `work` may go on running.
+        """
 
     @abstractmethod
     async def _close_idle_connections(self) -> None: ...
@@ -73,11 +77,14 @@ class Store(ABC):
     async def sleep(self, seconds: float) -> None: ...
 
     def run_on(self, connection: Connection, step: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        """Runs a coroutine that uses the application's connection, in the way that its driver needs."""
+        """Runs a coroutine that uses the application's connection.
+
+        FastAPI's store uses a thread for a synchronous driver.
+        """
         return step
 
     def is_blocking_others(self) -> bool:
-        """Returns whether the current request holds a connection of a pool for which another one is waiting."""
+        """Returns whether this request holds a pooled connection while other requests are waiting for that pool."""
         return False
 
     async def call(self, op: str, work: Work[T], *, is_atomic: bool = False) -> T:
@@ -88,7 +95,7 @@ class Store(ABC):
         """
         started = time.monotonic()
         deadline = started + self.settings.store_timeout.total_seconds()
-        # After a restart of PostgreSQL, each idle connection fails once.
+        # After a restart of PostgreSQL, each idle connection fails once, so allow one retry per connection.
         retries = self.settings.max_connections
         try:
             while True:
@@ -102,17 +109,23 @@ class Store(ABC):
                     if is_late or retries == 0 or not is_transient(error):
                         _metrics.store_errors.inc()
                         raise StoreError(self._describe(error)) from error
-                    # The database's default isolation level may be stricter.
+                    # After a serialization failure or a deadlock, retry in an explicit READ COMMITTED transaction. The
+                    # database's default isolation level may be stricter, and could cause the same failure again.
                     is_atomic |= sqlstate(error).startswith("40")
                     retries -= 1
         finally:
             _metrics.histogram(_metrics.store_duration, op).observe(time.monotonic() - started)
 
     async def _transact(self, work: Work[T], connection: Connection) -> T:
-        """Does without the driver's block. Django's would replace a lost connection with one that lacks its role."""
+        """Runs `work` in a READ COMMITTED transaction.
+
+        It sends BEGIN and COMMIT itself instead of using the driver's transaction block. Django's `atomic` would
+        replace a lost connection with a new one, which lacks any role that the request has set.
+        """
         try:
             await connection.execute("BEGIN ISOLATION LEVEL READ COMMITTED")
-            # Otherwise each repetition of a blocked write could leave a process waiting in the server.
+            # Limit the wait for locks in the server too. Otherwise each repetition of a blocked write could leave
+            # another server process waiting.
             await connection.execute(f"SET LOCAL lock_timeout = '{self.settings.store_timeout.total_seconds():f}s'")
             result = await work(connection)
             await connection.execute("COMMIT")
@@ -132,7 +145,10 @@ class Store(ABC):
         return describe(error)
 
     async def write(self, write: Write) -> None:
-        """Makes a write now if possible, and otherwise in the background. It raises only a cancellation."""
+        """Tries a write now, and hands it to the background work if that fails.
+
+        Database errors are logged, not raised.
+        """
         is_done = False
         try:
             is_done = await self.call("complete", write.work)
@@ -153,7 +169,10 @@ class Store(ABC):
             self._backlog_bytes += write.size
 
     async def check(self) -> None:
-        """Logs an error if requests would fail. The application still starts, because the database may yet come up."""
+        """Checks the connection and the schema's version, and logs an error if requests would fail.
+
+        It does not raise, so that the application can start before its database does.
+        """
         try:
             await self.call("check", self.functions.check_version)
         except ConfigurationError as error:
@@ -168,7 +187,8 @@ class Store(ABC):
     async def maintain(self, first_sweep_seconds: float = 0) -> None:
         """Repeats failed writes, sweeps, reports unknown outcomes, and closes idle and silent connections.
 
-        The first sweep does not wait for `sweep_interval`, because a server may replace its workers more often.
+        Runs forever. The first sweep comes after `first_sweep_seconds`, without waiting for a whole `sweep_interval`.
+        Otherwise a server that replaces its workers more often than that would never sweep.
         """
         interval = self.settings.sweep_interval.total_seconds() if self.settings.sweep_interval else math.inf
         transact = partial(self.call, "sweep")
@@ -184,7 +204,8 @@ class Store(ABC):
             if now >= next_report:
                 next_report = now + min(interval, _REPORT_SECONDS)
                 _metrics.forget_dead_workers()
-                # Without sweeps, an idle process sends no queries. They would keep a serverless database awake.
+                # If sweeps are off, look for unknown outcomes only after a request or at startup. Regular queries from
+                # an idle process would keep a serverless database awake.
                 if self.settings.sweep_interval or self.was_active:
                     self.was_active = False
                     await report_unknown(transact, self.functions, self.settings.namespace)
@@ -198,11 +219,13 @@ class Store(ABC):
                 self._remove(write)
                 continue
             try:
-                # `abandon` must see the latest commit, whatever the default isolation level is.
+                # Use READ COMMITTED (`is_atomic`) whatever the database's default is. With an older snapshot, `abandon`
+                # could miss the claim that it must undo.
                 if await self.call("complete", write.work, is_atomic=True):
                     self._remove(write)
             except (StoreError, ConfigurationError):
-                # This write itself may cause the error, so the others go first next time.
+                # Rotate the queue, so that another write goes first next time. Otherwise one write that always fails
+                # would block all the others.
                 with self._backlog_lock:
                     self._backlog.rotate(-1)
                 return

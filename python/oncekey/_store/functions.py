@@ -1,6 +1,7 @@
 """Calls of oncekey's SQL functions, which are in `crates/core/src/sql/functions`.
 
-JSON and UUIDs travel as text, so that the application's own type adapters do not apply to them.
+JSON values and UUIDs are sent and received as text. Otherwise the type adapters that the application has registered
+with its driver could change them.
 """
 
 import json
@@ -17,7 +18,8 @@ from oncekey._errors import ConfigurationError, sqlstate
 from oncekey._messages import Outcome, Response
 from oncekey._options import Mode, Settings
 
-# The settings are part of the text, so that no request spends time on encoding them.
+# The values in braces are settings. `_claim_statements` writes them into the SQL text once, so that requests do not
+# spend time on encoding them as parameters.
 _CLAIM_ARGUMENTS = "%s, %s, %s, {ttl}, '{namespace}', %s, %s, %s, %s, {idle_timeout}, {lease}, {token}, {unknown_ttl}"
 _CLAIM_NEW = f"SELECT oncekey._claim_new({_CLAIM_ARGUMENTS})"
 _CLAIM = (
@@ -67,14 +69,15 @@ _qualify = cache(_core.qualify)
 
 @dataclass
 class Identity:
-    """Identifies an operation, and tells a retry from a different request."""
+    """Holds what identifies an operation, and the fingerprint that tells a retry from a different request."""
 
     operation_id: str
     scope: str
     key: str
     recipe: str
     fingerprint: bytes
-    fingerprint_with: Callable[[str], bytes]  # Computes the fingerprint with another recipe.
+    # Computes the request's fingerprint under another recipe, which is the stored form of the fingerprint settings.
+    fingerprint_with: Callable[[str], bytes]
     route: str
     method: str = ""
     path: str = ""
@@ -82,16 +85,19 @@ class Identity:
 
 @dataclass
 class Found:
-    """The state of a key."""
+    """The state of a key, as a claim or a lookup found it."""
 
     result: Literal["claimed", "free", "in_progress", "completed", "unknown", "key_reused"]
     response: Response | None = None
-    # In seconds, for a running leased claim. They are None for an in-transaction claim.
+    # The age of a running leased claim and the rest of its lease, in seconds. Both are None for an in-transaction
+    # claim.
     claim_age: float | None = None
     lease_left: float | None = None
-    # What the attempts of a resumable operation share, if the result is `claimed`.
+    # The token of a resumable operation's first attempt, which all its attempts share. Set only if `result` is
+    # `claimed`.
     first_token: str | None = None
-    # Whether a failover could still undo the completed operation, until a transaction has confirmed it.
+    # Whether the completed record may not have reached the synchronous standbys, so that a failover could undo it. If
+    # so, call `lookup` or `confirm` before replaying it.
     is_unconfirmed: bool = False
 
 
@@ -107,9 +113,10 @@ class Stats:
 
 
 class Functions:
-    """The functions of one schema in one database. Calls run in the connection's transaction, if it has one.
+    """Calls oncekey's SQL functions in one schema. A call runs in the connection's transaction, if one is open.
 
-    An operation's ID and a token identify a leased claim. Without a token, it is an in-transaction claim.
+    Methods find a leased claim by its operation ID and token. Without a token, they use the in-transaction claim of the
+    connection's open transaction.
     """
 
     def __init__(self, schema: str) -> None:
@@ -119,7 +126,10 @@ class Functions:
     async def claim(
         self, connection: Connection, identity: Identity, settings: Settings, token: str | None = None
     ) -> Found:
-        """Claims the key for this transaction, or with a `token` for the route's lease."""
+        """Claims the key, or returns why it cannot.
+
+        With a `token` the claim is leased, and otherwise in-transaction.
+        """
         if not self._is_checked:
             await self.check_version(connection)
         lease = None if token is None else settings.lease
@@ -144,7 +154,11 @@ class Functions:
                 return Found(result, _decode(status, headers, body), claim_age, lease_left, first_token, is_unconfirmed)
 
     async def lookup(self, connection: Connection, identity: Identity) -> Found:
-        """Reads the state of a key. If it is completed, the commit waits for the synchronous standbys."""
+        """Returns the state of a key without claiming it.
+
+        For a completed record, the statement's commit waits until the synchronous standbys have that record. Otherwise
+        a failover could undo an operation whose response we have replayed.
+        """
         while True:
             row = await self._call(connection, _LOOKUP, identity.operation_id, identity.fingerprint)
             result, status, headers, body, claim_age, lease_left, _ = row
@@ -152,7 +166,10 @@ class Functions:
                 return Found(result, _decode(status, headers, body), claim_age, lease_left)
 
     async def _adopt_recipe(self, connection: Connection, identity: Identity) -> bool:
-        """Fingerprints the request like the first one, if the settings have changed since (protocol rule F9)."""
+        """Recomputes the fingerprint in `identity` with the stored record's recipe, and returns whether that differed.
+
+        Otherwise a retry would get `key-reused` after the fingerprint settings have changed (protocol rule F9).
+        """
         (recipe,) = await self._call(connection, "SELECT oncekey._recipe(%s::text::uuid)", identity.operation_id)
         if recipe in (None, identity.recipe):
             return False
@@ -167,13 +184,16 @@ class Functions:
         return Found(result, first_token=first_token)
 
     async def abandon(self, connection: Connection, operation_id: str, token: str) -> bool:
-        """Undoes a claim under which nothing has run. Returns False if the call must be repeated."""
+        """Undoes a leased claim whose handler never ran. Returns False if the call must be repeated."""
         statement = "SELECT oncekey._abandon(%s::text::uuid, %s::text::uuid)"
         (is_done,) = await self._call(connection, statement, operation_id, token)
         return bool(is_done)
 
     async def complete(self, connection: Connection, operation_id: str, response: Response, settings: Settings) -> bool:
-        """Records as much of a response as the settings allow. Returns False unless the transaction has the claim."""
+        """Stores a response for an in-transaction claim. Returns False if the transaction does not have the claim.
+
+        The settings decide which headers are stored, and whether the body is.
+        """
         lines, body = _recorded_parts(response, settings)
         (is_current,) = await self._call(connection, _COMPLETE, operation_id, response.status, lines, body)
         return bool(is_current)
@@ -181,11 +201,12 @@ class Functions:
     async def complete_lease(
         self, connection: Connection, operation_id: str, response: Response, settings: Settings, token: str
     ) -> bool:
-        """Like `complete`, for a leased claim. Returns False if it is no longer current."""
+        """Like `complete`, for a leased claim. Returns False if the record no longer belongs to `token`."""
         lines, body = _recorded_parts(response, settings)
         (is_current,) = await self._call(connection, _COMPLETE_LEASE, operation_id, token, response.status, lines, body)
         if not is_current:
-            # Only `finish` recognizes an earlier call whose commit was not acknowledged.
+            # An earlier try may have stored this response and lost its acknowledgement. Ask `finish`, which returns
+            # true in that case. Otherwise we would report our own write as rejected.
             claim = _claim_text(operation_id, token)
             (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, "{}", None, "")
         return bool(is_current)
@@ -201,7 +222,10 @@ class Functions:
         return bool(row[0])
 
     async def bind_step(self, connection: Connection, step_id: str, operation_id: str, fallback_ttl: timedelta) -> bool:
-        """Keeps a step for as long as its operation. Returns False unless the transaction has claimed the step."""
+        """Ties a step's record to its operation's record, so that the step is kept for as long as the operation.
+
+        Returns False if the transaction does not have the step's claim.
+        """
         statement = "SELECT oncekey._bind_step(%s::text::uuid, %s::text::uuid, %s::interval)"
         (is_current,) = await self._call(connection, statement, step_id, operation_id, fallback_ttl)
         return bool(is_current)
@@ -223,7 +247,7 @@ class Functions:
     async def finish(
         self, connection: Connection, operation_id: str, outcome: Outcome, token: str | None = None, cause: str = ""
     ) -> bool:
-        """Ends a claim without a response. Returns False if it is no longer current."""
+        """Ends a claim without storing a response. Returns False if the record no longer belongs to that claim."""
         claim = _claim_text(operation_id, token)
         (is_current,) = await self._call(connection, _FINISH, claim, outcome, None, None, None, cause)
         return bool(is_current)
@@ -236,7 +260,10 @@ class Functions:
         return int(deleted)
 
     async def report_unknown(self, connection: Connection, namespace: str, batch_size: int) -> list[dict[str, str]]:
-        """Returns the `operation_id`, `route` and `cause` of unknown outcomes that no process has been given yet."""
+        """Returns unknown outcomes that have not been reported yet, and marks them as reported.
+
+        Each has the keys `operation_id`, `route` and `cause`.
+        """
         (operations,) = await self._call(connection, _REPORT_UNKNOWN, namespace, batch_size)
         return list(json.loads(operations or "[]"))
 
@@ -280,7 +307,10 @@ def _claim_statements(
     unknown_ttl: timedelta,
     is_resumable: bool,
 ) -> tuple[str, str]:
-    """Returns the calls of `claim_new` and `claim`. A valid namespace needs no quoting."""
+    """Returns the SQL that calls `_claim_new`, and the SQL that calls `claim`, with the settings filled in.
+
+    The namespace is not escaped, because a valid one cannot contain a quote.
+    """
     values = {
         "ttl": _interval(ttl),
         "namespace": namespace,
@@ -305,7 +335,7 @@ def _claim_parameters(identity: Identity, token: str | None) -> tuple[object, ..
 
 
 def _claim_text(operation_id: str, token: str | None) -> str:
-    """Returns the claim as `oncekey.claim` does."""
+    """Returns the text that identifies a claim, in the format that the SQL function `oncekey.claim` returns."""
     return f"sql:{operation_id}" if token is None else f"lease:{operation_id}:{UUID(token)}"
 
 

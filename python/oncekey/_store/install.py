@@ -5,7 +5,7 @@ from oncekey._databases import call_sync, transaction_on
 from oncekey._errors import ConfigurationError, describe, sqlstate
 from oncekey._options import Settings
 
-# The installer's own refusal, and a missing privilege.
+# The SQLSTATEs that become a `ConfigurationError`: the installer refused the schema, or the role lacks a privilege.
 _REFUSALS = ("55000", "42501")
 
 

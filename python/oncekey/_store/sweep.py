@@ -22,7 +22,10 @@ Transact = Callable[[Callable[[Connection], Awaitable[Any]]], Awaitable[Any]]
 
 
 async def sweep(transact: Transact, functions: Functions, namespace: str) -> None:
-    """`transact` runs a function in a transaction of its own. Errors are logged."""
+    """Deletes expired records in batches, and refreshes the gauges. Errors are logged, not raised.
+
+    `transact` calls a function with a connection, and commits what that function has done.
+    """
     try:
         for _ in range(_MAX_BATCHES):
             deleted = await transact(lambda connection: functions.sweep(connection, _BATCH_SIZE))
@@ -31,7 +34,8 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
                 break
         stats = await transact(lambda connection: functions.stats(connection, namespace))
     except Exception as error:
-        # Above READ COMMITTED, the sweeps of two workers can conflict. The other one did the work.
+        # Ignore a serialization failure or a deadlock. At isolation levels above READ COMMITTED, the sweeps of two
+        # workers can conflict, and the other worker has then done the work.
         if not sqlstate(error).startswith("40"):
             logger.warning("sweep failed: %s", describe(error))
             _set_store_up(False)
@@ -47,7 +51,8 @@ def _alert(message: str, *values: object) -> None:
     else:
         # By default, `dictConfig` disables every existing logger except the root, so use the root's handlers.
         logging.getLogger().handle(logger.makeRecord(logger.name, logging.ERROR, __file__, 0, message, values, None))
-    # Since version 3, Sentry's default settings ignore the log. Only the application imports and starts it.
+    # Send the error to Sentry directly, because its default settings ignore the log since version 3. Look in
+    # `sys.modules`, so that this happens only if the application has imported Sentry.
     sentry = sys.modules.get("sentry_sdk")
     if sentry is not None and int(sentry.VERSION.partition(".")[0]) >= 3:
         entry = {"message": message, "params": values, "formatted": message % values}
@@ -55,7 +60,7 @@ def _alert(message: str, *values: object) -> None:
 
 
 async def report_unknown(transact: Transact, functions: Functions, namespace: str) -> None:
-    """Logs each unknown outcome as an error, which error trackers pick up. Only one process gets each."""
+    """Logs each new unknown outcome as an error, for error trackers. The database gives each to only one process."""
     try:
         for _ in range(_MAX_BATCHES):
             operations = await transact(lambda connection: functions.report_unknown(connection, namespace, _BATCH_SIZE))

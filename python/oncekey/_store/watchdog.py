@@ -1,4 +1,4 @@
-"""Ends calls that a network or a server has left unanswered."""
+"""Closes the connections of database calls that get no answer, as after a network failure."""
 
 import socket
 import threading
@@ -15,14 +15,14 @@ _MAX_DOUBLINGS = 5
 
 
 class Watchdog:
-    """Cuts the connection of an overdue call, which would otherwise keep its thread and its place in a pool.
+    """Cuts the connection of an overdue call, which would otherwise keep its thread and its pool slot forever.
 
-    The server may be only stalled, and then keeps a process for each such connection. So every cut doubles the
-    time that calls are given, up to a limit, until one succeeds.
+    A server that is only stalled keeps a process for each connection that was cut. To avoid piling those up, the
+    timeout doubles after each round of cuts, up to a limit. A successful call resets it.
     """
 
     def __init__(self, store_timeout: timedelta) -> None:
-        # An asynchronous driver first gets the time to cancel its statement.
+        # Wait for twice `store_timeout`, so that an asynchronous driver has time to cancel its statement first.
         self._least_patience = self._patience = 2 * store_timeout.total_seconds()
         self._calls: dict[Connection, tuple[Any, float]] = {}
         self._lock = threading.Lock()
@@ -47,7 +47,7 @@ class Watchdog:
         with self._lock:
             overdue = [connection for connection, (_, start) in self._calls.copy().items() if start < earliest_start]
             for connection in overdue:
-                with suppress(Exception):  # It has just been closed.
+                with suppress(Exception):  # The driver may have closed the connection in the meantime.
                     _cut(self._calls.pop(connection)[0])
         if overdue:
             self._patience = min(2 * self._patience, self._least_patience * 2**_MAX_DOUBLINGS)
@@ -57,9 +57,11 @@ def _cut(driver_connection: Any) -> None:
     if hasattr(driver_connection, "terminate"):
         driver_connection.terminate()  # asyncpg
         return
-    # Unlike closing, this is safe while another thread waits for the socket, and wakes that thread.
+    # Shut the socket down instead of closing the connection. A shutdown is safe while another thread waits on the
+    # socket, and it wakes that thread.
     descriptor = driver_connection.fileno()
     with socket.socket(fileno=socket.dup(descriptor)) as duplicate:
-        # If the driver had closed it before the copy was made, the number could belong to another socket.
+        # Check that the driver still owns the descriptor. If it closed the descriptor before `dup`, the number could
+        # have been reused, and we would shut down an unrelated socket.
         if driver_connection.fileno() == descriptor:
             duplicate.shutdown(socket.SHUT_RDWR)
