@@ -10,7 +10,7 @@ from types import ModuleType
 from oncekey._drivers.base import Connection, Pool
 from oncekey._errors import ConfigurationError
 
-# The adapter for the classes of each top-level package.
+# Maps the top-level package of a database object's class to the module here that adapts it.
 _ADAPTERS = {
     "asyncpg": "asyncpg",
     "django": "django",
@@ -21,7 +21,10 @@ _ADAPTERS = {
 
 
 def adapt(source: object) -> Connection | Pool:
-    """Wraps a session, a connection or a source of them. Raises `ConfigurationError` for anything else."""
+    """Wraps a session or a connection as a `Connection`, and an engine, a sessionmaker or a pool as a `Pool`.
+
+    Raises `ConfigurationError` for anything else.
+    """
     for adapter in _adapters_of(type(source).__mro__):
         adapted: Connection | Pool | None = adapter.adapt(source)
         if adapted is not None:
@@ -39,7 +42,11 @@ def _adapters_of(classes: tuple[type, ...]) -> list[ModuleType]:
 
 
 def watch_sessions() -> None:
-    """Starts to note what SQLAlchemy's sessions do, which oncekey must know from the start of a transaction."""
+    """Registers oncekey's listeners for SQLAlchemy's session events, if the application uses SQLAlchemy.
+
+    Call it before requests arrive. The listeners must see each transaction from its start, to know which connections it
+    uses and whether it has flushed.
+    """
     if "sqlalchemy" in sys.modules:
         import_module(f"{__name__}.sqlalchemy")
 
@@ -49,7 +56,8 @@ def pool_for_url(url: str) -> Pool:
     parsed = re.fullmatch(r"postgres(?:ql)?(?:\+(?P<driver>\w+))?(?P<rest>://.*)", url)
     if parsed is None:
         raise not_postgresql(f"the URL starts with {url.partition(':')[0]!r}")
-    # asyncpg is faster, but only psycopg knows all of libpq's options.
+    # Prefer asyncpg, which is faster, unless the URL names another driver. If the URL names none and has query
+    # parameters, prefer psycopg, because asyncpg does not know all of libpq's options.
     prefers_asyncpg = parsed["driver"] == "asyncpg" or (parsed["driver"] is None and "?" not in url)
     drivers = ["asyncpg", "psycopg"] if prefers_asyncpg else ["psycopg", "asyncpg"]
     for driver in drivers:

@@ -19,7 +19,7 @@ _RESET_SECONDS = 5
 
 
 def adapt(source: object) -> Connection | Pool | None:
-    # A pool's connections pass this check too.
+    # The proxies that an asyncpg pool hands out also count as instances of `asyncpg.Connection`.
     if isinstance(source, asyncpg.Connection):
         return AsyncpgConnection(source)
     if isinstance(source, asyncpg.Pool):
@@ -43,7 +43,11 @@ def pool_for_url(url: str) -> Pool:
 
 
 async def is_behind_pooler(connection: Any) -> bool:
-    """A pooler reports a process ID of its own. It may keep a prepared statement only within a transaction."""
+    """Returns whether the connection goes through a pooler, such as PgBouncer.
+
+    A pooler reports a process ID that differs from the server's. Behind one, a prepared statement may be gone when its
+    transaction ends, so callers must not cache statements.
+    """
     return bool(
         await connection.execute(f"SELECT WHERE pg_backend_pid() = {connection.get_server_pid()}") == "SELECT 0"
     )
@@ -52,9 +56,10 @@ async def is_behind_pooler(connection: Any) -> bool:
 class AsyncpgConnection(Connection):
     is_async = True
 
-    # oncekey's own transaction or savepoint. Through it, the application's blocks become savepoints.
+    # The asyncpg transaction or savepoint that oncekey has started. While it is open, asyncpg turns the application's
+    # own `transaction()` blocks into savepoints.
     _block: Any = None
-    # Whether the transaction is one that the application began.
+    # Whether the application began the transaction, and oncekey has taken over ending it.
     _is_adopted = False
 
     def in_transaction(self) -> bool:
@@ -85,7 +90,8 @@ class AsyncpgConnection(Connection):
             await (block.commit() if commit else block.rollback())
         elif self._is_adopted:
             self._is_adopted = False
-            # The application's block has yet to exit, and expects a transaction to end.
+            # AND CHAIN starts a new, empty transaction. The application's `transaction()` block is still open, and
+            # needs a transaction to end when it exits.
             await self.execute("COMMIT AND CHAIN" if commit else "ROLLBACK AND CHAIN")
 
     async def execute(self, statement: str) -> None:
@@ -116,5 +122,6 @@ class AsyncpgPool(Pool):
         return AsyncpgConnection(await self._pool.acquire())
 
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
-        # The pool resets the connection, and would lose it permanently if the server never answered.
+        # Set a timeout for the reset that the pool runs on a released connection. If the server never answered the
+        # reset, the pool would lose that connection permanently.
         await self._pool.release(connection.native, timeout=_RESET_SECONDS)

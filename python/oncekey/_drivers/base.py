@@ -34,8 +34,9 @@ class TransactionState(Enum):
     """What the application has done to a transaction that oncekey began."""
 
     INTACT = auto()
-    RESTARTED = auto()  # It rolled back. Its later statements are in a new transaction, which has no claim.
-    ABORTED = auto()  # It caught a database error, so the transaction can only be rolled back.
+    # The application rolled back. Its later statements are in a new transaction, which has no claim.
+    RESTARTED = auto()
+    ABORTED = auto()  # The application caught a database error, so the transaction can only be rolled back.
 
 
 class Connection(ABC):
@@ -44,10 +45,16 @@ class Connection(ABC):
     is_async: bool
 
     usage_error: TransactionError | None = None
-    """An error that was raised in the application, and that fails the operation even if it was caught."""
+    """The error that oncekey raised when the application misused the transaction, such as by committing it.
+
+    It is kept here so that the operation fails even if the application catches it.
+    """
 
     has_outer_transaction = False
-    """Whether a transaction that is already open belongs to someone else, who will commit it."""
+    """Whether other code, such as Django middleware, has a transaction open and will commit it.
+
+    oncekey then uses a savepoint instead of taking that transaction over.
+    """
 
     def __init__(self, native: Any) -> None:
         self.native = native
@@ -58,42 +65,55 @@ class Connection(ABC):
 
     @abstractmethod
     async def begin(self, *, nested: bool = False) -> None:
-        """Begins a transaction. If one is open, takes charge of it, or with `nested` sets a savepoint in it."""
+        """Begins a transaction.
+
+        If one is already open, oncekey takes it over, so that `commit` and `rollback` end it. With `nested`, oncekey
+        sets a savepoint instead, and they end only that savepoint.
+        """
 
     async def has_only_read(self) -> bool:
-        """Returns whether the open transaction began without being asked for, and has nothing to commit."""
+        """Returns whether the open transaction began implicitly (SQLAlchemy's autobegin), and has nothing to commit."""
         return False
 
     async def has_writes(self, own_schema: str) -> bool:
         """Returns whether the open transaction has run a write on a table outside oncekey's schema.
 
-        It looks for the lock that such a statement keeps, so a write that matched no row counts too.
+        The check looks for the table lock that a write holds, so a write that matched no row counts too.
         """
         (has_locks,) = await self.fetch_row(_HAS_WRITE_LOCKS, own_schema)
         return bool(has_locks)
 
     def guard_writes(self) -> None:  # noqa: B027, because only a session can have several connections
-        """Until the transaction ends, raises `TransactionError` for a write that would not commit with it."""
+        """Makes a write on any other connection of the session raise `TransactionError`, until the transaction ends."""
 
     def keep_loaded_objects(self) -> None:  # noqa: B027, because only a session has objects
-        """Keeps the objects that are loaded now readable after `rollback`."""
+        """Remembers the attributes that a session has loaded so far, so that they stay readable after `rollback`."""
 
     @abstractmethod
     async def prepare_commit(self) -> TransactionState:
-        """Sends any pending changes. Raises `TransactionError` if the application has ended the transaction."""
+        """Flushes pending changes, and returns the state in which the application has left the transaction.
+
+        Raises `TransactionError` if the application has committed or closed it.
+        """
 
     async def restart_if_broken(self) -> None:  # noqa: B027, because only Django renders after its handler
-        """Replaces a transaction that can only roll back, and so refuses queries. `prepare_commit` reports that."""
+        """If the transaction can only roll back, rolls it back and begins another, so that queries work again.
+
+        The next `prepare_commit` then returns `RESTARTED` or `ABORTED`.
+        """
 
     @abstractmethod
     async def commit(self) -> None: ...
 
     @abstractmethod
     async def rollback(self) -> None:
-        """Rolls back unless the transaction has ended. It raises nothing, because a lost connection rolls back too."""
+        """Rolls back, unless the transaction has ended.
+
+        Errors are ignored, because a lost connection rolls back too.
+        """
 
     async def end_unclaimed(self) -> None:
-        """Ends a transaction in which a claim was refused."""
+        """Ends a transaction that failed to claim its key, so that the handler has not run in it."""
         await self.rollback()
 
     @abstractmethod
@@ -107,22 +127,28 @@ class Connection(ABC):
     async def close(self) -> None: ...
 
     def driver_connection(self) -> Any:
-        """Returns the asyncpg or psycopg connection behind one that a `Pool.separate` has provided."""
+        """Returns the underlying asyncpg or psycopg connection. Use it only on connections from `Pool.separate`."""
         return self.native
 
     def explain(self, error: BaseException) -> None:  # noqa: B027, because most drivers need not
-        """Adds the fix to an error with which the driver refused to end the transaction."""
+        """Adds a note with the fix to `error`, if the application caused it by beginning or ending a transaction."""
 
     def is_transient(self, error: BaseException) -> bool:
-        """Returns whether an error of the claim or the commit is the database's, and a retry may overcome it."""
+        """Returns whether `error`, from a claim or a commit, is a database failure that a retry may overcome."""
         return is_transient(error)
 
     def tenant(self) -> str | None:
-        """Returns the schema that django-tenants has selected. All tenants share oncekey's records."""
+        """Returns the schema that django-tenants has selected, or None.
+
+        All tenants share oncekey's records, so `once` adds this schema to its scope.
+        """
         return None
 
     def default_settings(self) -> Settings:
-        """Returns the settings that the connection's framework has for oncekey."""
+        """Returns the default settings for calls on this connection.
+
+        In Django, they come from the `ONCEKEY` setting.
+        """
         return Settings()
 
 
@@ -138,24 +164,28 @@ class Pool(ABC):
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None: ...
 
     def separate(self) -> "Pool":
-        """Returns a pool with the same settings, in autocommit mode. It has its own connections if it can."""
+        """Returns a pool for oncekey's own statements, which connects like this one but in autocommit mode.
+
+        Where the driver allows it, the new pool opens its own connections instead of sharing the application's.
+        """
         return self
 
     def has_idle(self, seconds: float) -> bool:
-        """Returns whether oncekey has opened a connection that it has not used for that long."""
+        """Returns whether a connection that oncekey opened has been idle for at least `seconds`."""
         return False
 
     async def close_idle(self, seconds: float) -> None:  # noqa: B027, because most pools are not ours to close
-        """Closes those connections."""
+        """Closes the connections that oncekey opened and that have been idle for at least `seconds`."""
 
 
 class OwnPool(Pool):
-    """Keeps oncekey's own connections between calls. The caller limits how many are in use."""
+    """A pool of the connections that oncekey opens for itself. It has no size limit, so the caller must enforce one."""
 
     def __init__(self, connect: Callable[[], Awaitable[Connection]], *, is_async: bool) -> None:
         self.is_async = is_async
         self._connect = connect
-        # The most recently used connection is last. Several threads can use a deque without a lock.
+        # The idle connections, each with the time of its release, oldest first. A deque's `append` and `pop` are
+        # thread-safe, so no lock is needed.
         self._idle: deque[tuple[Connection, float]] = deque()
 
     async def acquire(self) -> Connection:
@@ -185,13 +215,16 @@ class OwnPool(Pool):
 
 async def _discard(connection: Connection) -> None:
     with suppress(Exception):
-        # asyncpg waits for the server, which may never answer.
+        # Limit an asynchronous close to one second, because asyncpg waits for a server that may never answer.
         await (asyncio.wait_for(connection.close(), 1) if connection.is_async else connection.close())
 
 
 @asynccontextmanager
 async def borrow(source: Connection | Pool) -> AsyncIterator[Connection]:
-    """Yields the connection itself, or one of the pool's."""
+    """Yields `source` if it is a connection.
+
+    If it is a pool, yields one of its connections and releases it afterwards.
+    """
     if isinstance(source, Connection):
         yield source
         return

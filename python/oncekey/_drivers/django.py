@@ -20,12 +20,16 @@ _INVALID_TERMINATION = "2D000"  # The SQLSTATE of oncekey's check against an ear
 
 _STAYING_OPEN = nullcontext()
 
-# The atomic blocks that were open when the current request started. Only a test has any.
+# For each connection, how many atomic blocks were already open when the current request started. Only a test that sends
+# a request from inside a transaction has any.
 _outer_depths: WeakKeyDictionary[BaseDatabaseWrapper, int] = WeakKeyDictionary()
 
 
 def note_outer_blocks(wrapper: BaseDatabaseWrapper) -> None:
-    """Makes the open atomic blocks count as a test's, until `forget_outer_blocks`."""
+    """Marks the atomic blocks that are open now as a test's.
+
+    `in_transaction` ignores them until `forget_outer_blocks`.
+    """
     _outer_depths[wrapper] = _depth(wrapper)
 
 
@@ -43,9 +47,10 @@ def pool_of(wrapper: BaseDatabaseWrapper) -> Any:
 
 
 def returning_to_pool(wrapper: BaseDatabaseWrapper) -> AbstractContextManager[None]:
-    """Gives back a connection that the block takes from Django's pool. The view may not need one for a long time.
+    """Returns a context manager that gives a connection back to Django's pool, if the `with` block took one.
 
-    A connection that the request already had may have a role or a tenant, and stays open.
+    Otherwise the request would hold that connection while its view may not need it for a long time. A connection that
+    the request already had stays open, because the application may have set a role or a tenant on it.
     """
     is_borrowed = wrapper.connection is None and pool_of(wrapper) is not None
     return _closing(wrapper) if is_borrowed else _STAYING_OPEN
@@ -76,8 +81,9 @@ def check_database(wrapper: BaseDatabaseWrapper) -> None:
 def _is_from_hook(error: BaseException) -> bool:
     """Returns whether an `on_commit` hook raised `error`. The writes have then committed, whatever the error says.
 
-    Django commits and runs the hooks in one call. A hook of oncekey's own could mark the commit, but the
-    application's tests would find it in `captureOnCommitCallbacks`.
+    Django commits and runs the hooks in one call, so only the traceback tells which part failed. oncekey could detect
+    the commit with a hook of its own, but the application's tests would then see that hook in
+    `captureOnCommitCallbacks`.
     """
     return any(frame.f_code.co_name == "run_and_clear_commit_hooks" for frame, _ in walk_tb(error.__traceback__))
 
@@ -87,7 +93,7 @@ class _Rollback(Exception):  # noqa: N818, because it is not an error
 
 
 class DjangoConnection(Connection):
-    """Runs the transaction as an atomic block, inside which Django refuses `commit()` and `rollback()`."""
+    """Adapts a Django connection. The transaction is an atomic block, so Django refuses `commit()` and `rollback()`."""
 
     is_async = False
     _block: transaction.Atomic | None = None
@@ -95,11 +101,15 @@ class DjangoConnection(Connection):
     _last_cursor: Any = None
 
     def in_transaction(self) -> bool:
-        """The atomic blocks of a test do not count, because the code under test does not have them."""
+        """Returns whether the application has a transaction open.
+
+        A test's own atomic blocks do not count, because they would not exist in production.
+        """
         if not self.native.in_atomic_block:
             return self.native.connection is not None and not self.native.autocommit
         if _depth(self.native) <= _outer_depths.get(self.native, 0):
             return False
+        # Django refuses a durable block inside any atomic block except a `TestCase`'s, which is what we want to know.
         try:
             with transaction.atomic(using=self.native.alias, savepoint=False, durable=True):
                 return False
@@ -107,9 +117,11 @@ class DjangoConnection(Connection):
             return True
 
     async def begin(self, *, nested: bool = False) -> None:
-        """Without `nested`, keeps the transaction of an enclosing block open after that block has exited.
+        """Enters an atomic block, which `commit` or `rollback` exits.
 
-        Django counts the open blocks of a connection, and ends the transaction when the last one exits.
+        Without `nested`, this takes over a transaction that is already open, such as that of `ATOMIC_REQUESTS`. Django
+        counts the open blocks and ends the transaction only when the last one exits. So the transaction stays open
+        after the enclosing block has exited.
         """
         has_savepoint = nested or not self.in_transaction()
         block = transaction.atomic(using=self.native.alias, savepoint=has_savepoint)
@@ -119,7 +131,11 @@ class DjangoConnection(Connection):
 
     @contextmanager
     def savepoint(self) -> Iterator[None]:
-        """Undoes the block's writes if it raises. If it breaks the transaction and returns, that stays broken."""
+        """Runs the `with` block in a savepoint, and undoes its writes if it raises.
+
+        If the block catches a database error or calls `set_rollback(True)`, and then returns, the whole transaction is
+        marked for rollback. A plain `atomic` would clear that mark, and hide that the writes are lost.
+        """
         with transaction.atomic(using=self.native.alias):
             yield
             if self.is_aborted():
@@ -162,7 +178,8 @@ class DjangoConnection(Connection):
             self._exit_block(_Rollback)
 
     async def end_unclaimed(self) -> None:
-        # Nothing was written, and a rollback would spoil an enclosing block that may yet execute the request.
+        # Exit the block without a rollback, as the failed claim wrote nothing. A rollback would mark an enclosing block
+        # as broken, and the request may still need that block if the key becomes free.
         self._exit_block(None)
 
     def _exit_block(self, error_type: type[Exception] | None) -> None:
@@ -182,14 +199,18 @@ class DjangoConnection(Connection):
             return tuple(cursor.fetchone())
 
     def _cursor(self) -> Any:
-        """Returns the driver's cursor. Django's would log the key and the response, and put them in the SQL text."""
+        """Returns a cursor of the driver, bypassing Django's wrapper.
+
+        Django's cursor would log the key and the response, and would put them into the SQL text instead of sending them
+        as parameters.
+        """
         native = self.native
         check_database(native)
         if native.connection is None or not native.in_atomic_block:
             native.close_if_health_check_failed()
             native.ensure_connection()
         if native.Database.__name__ == "psycopg2":
-            return native.connection.cursor()  # It cannot send parameters separately.
+            return native.connection.cursor()  # psycopg2 has no cursor that sends parameters separately.
         if self._last_cursor is None or self._last_cursor.connection is not native.connection:
             self._last_cursor = native.Database.Cursor(native.connection)
         return self._last_cursor
@@ -216,6 +237,7 @@ class DjangoConnection(Connection):
         return getattr(self.native, "schema_name", None)
 
     def default_settings(self) -> Settings:
-        from oncekey.django._settings import configuration  # That package imports this module.
+        # Imported here to avoid a cycle: `oncekey.django` imports this module.
+        from oncekey.django._settings import configuration
 
         return configuration().settings

@@ -1,4 +1,4 @@
-"""psycopg 3 connections and pools. The synchronous and asynchronous kinds have the same methods."""
+"""Adapts psycopg 3 connections and pools. One class serves both the synchronous and the asynchronous kind."""
 
 import inspect
 from collections.abc import Sequence
@@ -23,16 +23,21 @@ def adapt(source: object) -> Connection | Pool | None:
 
 def pool_for_url(url: str) -> Pool:
     async def connect() -> Connection:
-        # Without prepared statements, any PgBouncer works.
+        # Turn prepared statements off, because some PgBouncer versions and configurations do not support them.
         return PsycopgConnection(await psycopg.AsyncConnection.connect(url, autocommit=True, prepare_threshold=None))
 
     return OwnPool(connect, is_async=True)
 
 
 class PsycopgConnection(Connection):
-    """Runs the transaction as a block, inside which psycopg refuses `commit()` and `rollback()`."""
+    """Adapts a psycopg connection.
 
-    # Whether the block is a savepoint in the application's transaction, which oncekey has taken charge of.
+    The transaction is a `transaction()` block, inside which psycopg refuses the application's `commit()` and
+    `rollback()`.
+    """
+
+    # Whether the application began the transaction, and oncekey has taken over ending it. `_block` is then only a
+    # savepoint.
     _is_adopted = False
 
     def __init__(self, native: Any) -> None:
@@ -55,7 +60,7 @@ class PsycopgConnection(Connection):
         if status == TransactionStatus.IDLE:
             raise ended_by_application()
         if status == TransactionStatus.UNKNOWN:
-            # The block would exit without an error, and without a commit.
+            # Raise, because on a closed connection psycopg's block exits without committing and without an error.
             raise psycopg.OperationalError("the connection is closed")
         return TransactionState.ABORTED if status == TransactionStatus.INERROR else TransactionState.INTACT
 
@@ -73,7 +78,8 @@ class PsycopgConnection(Connection):
     async def _end_adopted(self, command: str) -> None:
         if self._is_adopted:
             self._is_adopted = False
-            # The application may have a block of its own, which has yet to exit and expects a transaction to end.
+            # AND CHAIN starts a new, empty transaction. The application may still be inside its own `transaction()`
+            # block, which needs a transaction to end when it exits.
             await self.execute(f"{command} AND CHAIN")
 
     async def execute(self, statement: str) -> None:
@@ -113,7 +119,7 @@ class PsycopgPool(Pool):
 
 
 class _AutocommitPool(PsycopgPool):
-    """Gives each connection back in the mode that it had."""
+    """Borrows connections from the application's pool in autocommit mode, and restores their mode on release."""
 
     def __init__(self, pool: Any) -> None:
         super().__init__(pool)

@@ -28,9 +28,9 @@ from oncekey._drivers.base import (
 from oncekey._drivers.sqlalchemy_binds import WriteGuard, connections_of, has_written
 from oncekey._errors import TransactionError, sqlstate
 
-# The key in `Session.info` of the `OrmSession`s whose transactions are open.
+# A key of `Session.info`. Its value lists the `OrmSession`s that have a transaction open on the session.
 _WATCHERS = "oncekey"
-# The key of a mark that the session's open transaction has written objects.
+# A key of `Session.info`. It is set once the session's open transaction has flushed objects.
 _HAS_FLUSHED = "oncekey.has_flushed"
 
 _READ_ONLY_TRANSACTION = "25006"
@@ -52,7 +52,7 @@ def adapt(source: Any) -> Connection | Pool | None:
 
 
 class _Text(str):
-    """A parameter that SQLAlchemy's logs and errors do not show, because it may be a key or a response."""
+    """A string that prints as `<hidden>`, to keep keys and responses out of SQLAlchemy's logs and error messages."""
 
     __slots__ = ()
 
@@ -75,7 +75,10 @@ def _hide(parameters: Sequence[object]) -> tuple[object, ...]:
 
 
 class _SqlalchemyConnection(Connection):
-    """Uses the synchronous API, which `run_sync` provides for an asynchronous session or connection."""
+    """The base class for SQLAlchemy's sessions and connections.
+
+    It always calls the synchronous API. For an asynchronous session or connection, it does so through `run_sync`.
+    """
 
     def __init__(self, native: Any) -> None:
         super().__init__(native)
@@ -120,11 +123,14 @@ class _SqlalchemyConnection(Connection):
 
 
 class OrmSession(_SqlalchemyConnection):
+    """Adapts a SQLAlchemy session, and watches for commits and rollbacks by the application."""
+
     # The transaction that holds the claim: the session's own, or a savepoint in it.
     _transaction: SessionTransaction | None = None
     _was_rolled_back = False
     _guard: WriteGuard | None = None
-    _loaded: "tuple[_LoadedAttributes, ...]" = ()  # The oldest is last, so that its values win.
+    # Snapshots to restore after a rollback, newest first. The oldest is restored last, so its values win.
+    _loaded: "tuple[_LoadedAttributes, ...]" = ()
     _is_unused = False  # Whether oncekey has yet to send its first statement in the transaction.
 
     def __init__(self, native: Any) -> None:
@@ -136,7 +142,8 @@ class OrmSession(_SqlalchemyConnection):
         connection = type(self._session).connection(self._session, {"bind": self._guard.bind} if self._guard else None)
         self._is_unused = False
         if earlier is not None and connection not in earlier:
-            # oncekey has opened this connection. Without it, the application could still have set its options.
+            # Our statement opened this connection, so SQLAlchemy will ignore any execution options that the application
+            # passes to `Session.connection` later. Make such a call fail instead.
             self._session.connection = self._refuse_late_options  # type: ignore[method-assign]
         return connection
 
@@ -149,14 +156,15 @@ class OrmSession(_SqlalchemyConnection):
             raise
 
     def _refuse(self, error: TransactionError) -> NoReturn:
+        """Raises `error`, and keeps it so that the operation fails even if the application catches it."""
         self.usage_error = error
         raise error from None
 
     def _refuse_late_options(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
         """Stands in for `Session.connection`, and refuses execution options that do not take effect.
 
-        SQLAlchemy ignores them once the claim has opened the connection, and has no event for that. The handler would
-        then write at another isolation level than it asked for, or to another tenant's schema.
+        SQLAlchemy ignores these options once the claim has opened the connection, and has no event to report that. The
+        handler would then write at a different isolation level than it asked for, or to another tenant's schema.
         """
         connection = type(self._session).connection(self._session, bind_arguments, execution_options)
         for name, value in (execution_options or {}).items():
@@ -186,7 +194,8 @@ class OrmSession(_SqlalchemyConnection):
 
     def keep_loaded_objects(self) -> None:
         session = self._session
-        # Otherwise a commit would expire them too, or the rollback undoes values that they have.
+        # Take no snapshot with `expire_on_commit`, because the application then expects expired objects anyway. Take
+        # none after a flush either, because the objects may hold values that the rollback undoes.
         if not session.expire_on_commit and session.identity_map and not session.info.get(_HAS_FLUSHED):
             self._loaded = (_LoadedAttributes(session), *self._loaded)
 
@@ -197,7 +206,9 @@ class OrmSession(_SqlalchemyConnection):
         if session.in_nested_transaction() or session.info.get(_WATCHERS) or self._has_changed_objects():
             return False
         if isinstance(session.bind, sqlalchemy.Connection):
-            return True  # As in a test, the connection's transaction is not the session's, and has its own writes.
+            # The session is bound to a connection, as in a test. That connection's transaction may hold the test's own
+            # writes, so asking PostgreSQL would wrongly count them as the session's.
+            return True
         return not await self._call(lambda: any(map(has_written, connections_of(session))))
 
     async def has_writes(self, own_schema: str) -> bool:
@@ -211,7 +222,7 @@ class OrmSession(_SqlalchemyConnection):
         return any(map(session.is_modified, session.dirty))
 
     def on_commit(self) -> None:
-        """Refuses the application's commit, unless it only releases a savepoint of its own."""
+        """Refuses a commit by the application, unless it only releases a savepoint that the application created."""
         if self._session.get_nested_transaction() in (None, self._transaction):
             self._refuse(TransactionError(COMMIT_ADVICE))
 
@@ -261,17 +272,19 @@ class OrmSession(_SqlalchemyConnection):
 
 
 class _LoadedAttributes:
-    """The attributes of a session's objects, such as the user, at one moment of a transactional route.
+    """A snapshot of the loaded attributes of a session's objects, such as the user, to restore after a rollback.
 
-    oncekey's rollback expires them. Without oncekey there would be none, so middleware may expect to read them after
-    the session has closed, or where it cannot await.
+    oncekey's rollback expires all attributes. Without oncekey there would be no rollback, so middleware may expect to
+    read them later. Reloading them fails if the session is closed, or if it is asynchronous and the reader cannot
+    await.
     """
 
     _IMMUTABLE = (str, int, float, bytes, Decimal, UUID, date, type(None))
 
     def __init__(self, session: Session) -> None:
         self._values: list[tuple[object, str, object]] = []
-        self._mutable_values: list[tuple[object, str, object, object]] = []  # Each with a copy.
+        # Each entry also has a deep copy of the value, to detect changes in place.
+        self._mutable_values: list[tuple[object, str, object, object]] = []
         for instance in session.identity_map.values():
             state: Any = sqlalchemy.inspect(instance)
             if state.modified:
@@ -289,7 +302,11 @@ class _LoadedAttributes:
                     self._values.append((instance, name, list(value) if relationship.uselist else value))
 
     def unchanged(self) -> list[tuple[object, str, object]]:
-        """Leaves out what was changed in place, and what is already expired, as by a flush that had a conflict."""
+        """Returns the (object, attribute name, value) entries that are safe to restore.
+
+        It leaves out values that were changed in place since the snapshot, and attributes that are already expired, as
+        after a failed flush.
+        """
         values = list(self._values)
         for instance, name, value, copy in self._mutable_values:
             with suppress(Exception):
@@ -334,10 +351,14 @@ class CoreConnection(_SqlalchemyConnection):
         return connection.dialect.get_driver_connection(connection.connection.dbapi_connection)
 
     async def detach_with_autocommit(self) -> None:
-        """Lets oncekey's limits apply to the connection, instead of those that the application chose for its pool."""
+        """Detaches the connection from SQLAlchemy's pool, and turns autocommit on.
+
+        That pool is a copy of the application's, and its size limits should not apply to oncekey's connections.
+        """
         connection: Any = self._connection()
         connection.detach()
-        # `execution_options` would leave a callback in the pool, which a detached connection never runs.
+        # Set autocommit through the dialect. `execution_options` would register a reset callback with the pool, and a
+        # detached connection never runs that callback.
         driver = connection.connection.dbapi_connection
         await self._call(lambda: connection.dialect.set_isolation_level(driver, "AUTOCOMMIT"))
 
@@ -351,7 +372,8 @@ class CoreConnection(_SqlalchemyConnection):
 
     def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
         self.usage_error = TransactionError(COMMIT_ADVICE)
-        # After a commit has failed, SQLAlchemy considers the transaction ended and would not roll it back.
+        # Invalidate the connection, so that PostgreSQL rolls back. After a failed commit, SQLAlchemy considers the
+        # transaction ended, and would not roll it back.
         connection.invalidate()
         raise self.usage_error
 
@@ -374,7 +396,10 @@ class CoreConnection(_SqlalchemyConnection):
                 await self._call(self._end_of(transaction).rollback)
 
     def _end_of(self, transaction: sqlalchemy.Transaction) -> sqlalchemy.Transaction | sqlalchemy.Connection:
-        """Returns what to commit or roll back. The application may have begun a new transaction."""
+        """Returns the object to commit or roll back: the savepoint if oncekey set one, and otherwise the connection.
+
+        `transaction` itself may be over, because the application may have rolled back and begun another.
+        """
         return transaction if isinstance(transaction, sqlalchemy.NestedTransaction) else self._connection()
 
     def _stop_watching(self) -> None:
@@ -383,7 +408,11 @@ class CoreConnection(_SqlalchemyConnection):
 
 
 class _PooledConnection(CoreConnection):
-    """On asyncpg, SQLAlchemy prepares every statement. Only a transaction keeps its execution on the same server."""
+    """An asyncpg connection behind a pooler, such as PgBouncer.
+
+    SQLAlchemy prepares every statement and then executes it. Outside a transaction, the pooler could send those two
+    steps to different server connections. So `fetch_row` opens a transaction, and `execute` bypasses SQLAlchemy.
+    """
 
     async def execute(self, statement: str) -> None:
         await self.driver_connection().execute(statement)
@@ -407,7 +436,7 @@ class EnginePool(Pool):
 
     def separate(self) -> Pool:
         _check_dialect(self._engine.dialect)
-        # Unlike a new engine from the URL, a recreated pool keeps `connect_args` and the event listeners.
+        # Copy the engine's pool. A new engine made from the URL would lose `connect_args` and the event listeners.
         engine: Any = Engine(self._engine.pool.recreate(), self._engine.dialect, self._engine.url)
         if self.is_async:
             engine = type(self._engine)(engine)

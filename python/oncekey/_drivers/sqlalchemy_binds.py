@@ -1,4 +1,4 @@
-"""Keeps the writes of a SQLAlchemy session on the connection that has the key.
+"""Keeps the writes of a SQLAlchemy session on the connection that has claimed the key.
 
 With `binds` or `get_bind`, a session can use several connections, and commits them one after the other. A crash in
 between would leave rows without their key, or a key without its rows. Reads may use any connection.
@@ -22,7 +22,7 @@ _HARMLESS_COMMAND = re.compile(
     r"(?:\s|\(|--.*\n|/\*(?s:.*?)\*/)*+(?:SELECT|WITH|VALUES|TABLE|SHOW|SET|SAVEPOINT|RELEASE|ROLLBACK)\b",
     re.IGNORECASE,
 )
-# A write inside a `WITH`, or after a semicolon.
+# Matches a write inside a `WITH` clause or after a semicolon, which `_HARMLESS_COMMAND` alone would let through.
 _NESTED_WRITE = re.compile(r"[();]\s*(?:INSERT\s+INTO|MERGE\s+INTO|DELETE\s+FROM|UPDATE\s)", re.IGNORECASE)
 
 _ADVICE = (
@@ -32,7 +32,10 @@ _ADVICE = (
 
 
 class WriteGuard:
-    """Watches one transaction of a session until `close`. `refuse` raises the error that it is given."""
+    """Refuses a session's writes that would not commit together with the key, until `close` is called.
+
+    It reports such a write by calling `refuse`, which must raise the error that it is given.
+    """
 
     def __init__(self, session: Session, refuse: Callable[[TransactionError], NoReturn]) -> None:
         try:
@@ -53,7 +56,10 @@ class WriteGuard:
             event.listen(connection, "before_cursor_execute", self._check_statement)
 
     def _check_statement(self, connection: Connection, _cursor: object, statement: str, *_: object) -> None:
-        """With autocommit, a write cannot be taken back, so it must be refused before it is sent."""
+        """Refuses a statement that looks like a write, before it is sent.
+
+        With autocommit, it could not be undone later.
+        """
         if not _HARMLESS_COMMAND.match(statement) or _NESTED_WRITE.search(statement):
             self._refuse_write(connection)
 
@@ -62,7 +68,11 @@ class WriteGuard:
         return bool(self._others)
 
     def check_other_connections(self) -> None:
-        """Finds the writes that a statement's text does not show, and those that came before the guard."""
+        """Asks PostgreSQL whether any other connection has written, and refuses if so.
+
+        This finds what `_check_statement` misses: writes inside a SQL function, and writes made before the guard
+        existed.
+        """
         for connection in self._others:
             if not connection.closed and has_written(connection):
                 self._refuse_write(connection)
@@ -75,7 +85,11 @@ class WriteGuard:
         self._refuse(TransactionError(f"{message}. {_ADVICE}"))
 
     def check_read_only_bind(self) -> None:
-        """Called if the key's bind is read-only. With a single bind, that is a failover, which a retry overcomes."""
+        """Refuses a session that sends the claim to a read-only bind, if the session can choose between several binds.
+
+        Call it after PostgreSQL has rejected a write as read-only. With a single bind it does nothing, because the
+        likely cause is a failover, which a retry overcomes.
+        """
         session = self._session
         if type(session).get_bind is not Session.get_bind or getattr(session, "binds", None) or self._others:
             self._refuse(TransactionError(f"the key cannot be written, because its bind is read-only. {_ADVICE}"))
