@@ -23,7 +23,7 @@ class KeySources:
         """Returns the key, or None if the request has none. The error's text is advice for the client."""
 
 class Recording:
-    """Decides what a response means for its record. A status list that is None has its default."""
+    """Classifies responses, and chooses the headers to store. Pass None for a status list to use its default."""
 
     def __init__(
         self,

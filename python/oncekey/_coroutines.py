@@ -22,5 +22,5 @@ def run_sync(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 async def resolve(result: Any) -> Any:
-    """Returns the result of a call that may have been synchronous or asynchronous."""
+    """Awaits `result` if it is awaitable, and otherwise returns it. This serves both kinds of driver."""
     return await result if inspect.isawaitable(result) else result

@@ -13,9 +13,14 @@ from oncekey._errors import ConfigurationError
 
 
 def call_sync(function: Callable[..., Coroutine[Any, Any, T]], database: object, /, *args: Any, **kwargs: Any) -> T:
-    """Calls the asynchronous form of a public function with a URL or a synchronous database."""
+    """Runs an asynchronous public function, such as `ainstall_schema`, from synchronous code.
+
+    `database` must be a URL or a synchronous database object.
+    """
     if isinstance(database, str):
-        with ThreadPoolExecutor(1) as thread:  # This one may have a running loop.
+        # A URL gets an asynchronous driver. Run it in a new thread, because the current thread may already have an
+        # event loop.
+        with ThreadPoolExecutor(1) as thread:
             return thread.submit(asyncio.run, function(database, *args, **kwargs)).result()
     if adapt(database).is_async:
         raise ConfigurationError(f"this database is asynchronous; use `await oncekey.{function.__name__}(...)`")
@@ -24,7 +29,10 @@ def call_sync(function: Callable[..., Coroutine[Any, Any, T]], database: object,
 
 @asynccontextmanager
 async def transaction_on(database: object) -> AsyncIterator[Connection]:
-    """Runs a block in a transaction, or in a savepoint of an open one. It closes what it has opened for a URL."""
+    """Yields a connection in a new transaction, or in a savepoint if `database` has a transaction open.
+
+    If `database` is a URL, the connection is closed afterwards.
+    """
     source = pool_for_url(database) if isinstance(database, str) else adapt(database)
     try:
         async with transaction(source) as connection:

@@ -1,4 +1,4 @@
-"""The package's exceptions, and how it reads those of database drivers."""
+"""The package's exceptions, and helpers that classify and describe the errors of database drivers."""
 
 import logging
 
@@ -12,7 +12,8 @@ class OncekeyError(Exception):
 class ConfigurationError(OncekeyError):
     """The options, the database or the schema are unusable. The handler or function did not run.
 
-    If other code has called it, such as another protected view, that code has run up to the call.
+    If your own code called the handler or function, as when one protected view calls another, the calling code has
+    already run up to that call.
     """
 
 
@@ -28,17 +29,18 @@ class KeyReusedError(OncekeyError):
     """The key was already used with different arguments, or with a different `payload`."""
 
 
-# A connection exception, a rolled-back transaction, insufficient resources, an object in the wrong state,
-# an operator's intervention, a system error, a read-only server, and an idle transaction that was ended.
+# The SQLSTATEs, or their classes, after which a retry may succeed. In order: a connection exception, a rolled-back
+# transaction, insufficient resources, an object in the wrong state, an operator's intervention, a system error, a
+# read-only server, and an idle transaction that was ended.
 _TRANSIENT_STATES = ("08", "40", "53", "55", "57", "58", "25006", "25P03")
 
-# What drivers and pools raise if they get no answer from the server.
+# The names of the exception classes that drivers and pools raise if they get no answer from the server.
 _CONNECTION_ERRORS = {"OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError"}
 
 
 def sqlstate(error: BaseException) -> str:
     """Returns the SQLSTATE of any driver's error, or "" if the server did not report one."""
-    # SQLAlchemy and Django raise their own errors from the driver's.
+    # Check the cause too, because SQLAlchemy and Django wrap the driver's error in their own.
     for candidate in (error, error.__cause__):
         state = getattr(candidate, "sqlstate", None) or getattr(candidate, "pgcode", None)
         if state:
@@ -47,7 +49,7 @@ def sqlstate(error: BaseException) -> str:
 
 
 def is_transient(error: BaseException) -> bool:
-    """Returns whether the same statements may succeed later, as opposed to being wrong."""
+    """Returns whether `error` is temporary, so that the same statements may succeed later."""
     state = sqlstate(error)
     if state:
         return state.startswith(_TRANSIENT_STATES)
@@ -55,13 +57,16 @@ def is_transient(error: BaseException) -> bool:
 
 
 def describe(error: BaseException) -> str:
-    """Describes a driver's error in one line. Further lines may have a statement's parameters."""
+    """Describes a driver's error by its first line only. The other lines may contain parameters, such as keys."""
     first_line = str(error).partition("\n")[0]
     return f"{type(error).__name__}: {first_line}".removesuffix(": ")
 
 
 def describe_cause(cause: str) -> str:
-    """Explains the stored cause of an unknown outcome. Its wording is the gateway's, which shares the records."""
+    """Turns the stored cause of an unknown outcome into text for people.
+
+    The stored causes use the gateway's terms, such as "upstream", because both products share the format of records.
+    """
     if cause.startswith("upstream status "):
         return f"the response had the status {cause.removeprefix('upstream status ')}"
     return {

@@ -21,7 +21,7 @@ class Request:
     path: str
     query: str
     headers: Headers
-    body: bytes | None = b""  # None if it exceeds `max_request_size`. Empty if it is not needed.
+    body: bytes | None = b""  # None if the body exceeds `max_request_size`. Empty if oncekey did not need to read it.
     is_truncated: bool = False  # Whether the connection ended before the body did.
 
     @property
@@ -46,7 +46,7 @@ class Response:
 
 
 def server_error() -> Response:
-    """Stands for the response to an unhandled exception, if oncekey does not get to see it."""
+    """Returns a plain 500, which is recorded for an unhandled exception if oncekey cannot see the real response."""
     return Response(500, [(b"content-type", b"text/plain; charset=utf-8")], b"Internal Server Error")
 
 
@@ -76,7 +76,8 @@ class ProblemError(Exception):
     code: str
     detail: str | None = None
     original_status: int | None = None
-    is_recoverable: bool = False  # Whether a retry may execute, although the code is usually final.
+    # Whether to tell the client that a retry may succeed, even though this `code` normally says otherwise.
+    is_recoverable: bool = False
     retry_after: int = 2  # In seconds. It is sent only if a retry may help.
 
     def render(self, settings: Settings, operation_id: str | None = None, *, as_page: bool = False) -> Response:

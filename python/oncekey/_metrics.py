@@ -32,25 +32,35 @@ Gauge("oncekey_build_info", "Always 1.", ["version"], multiprocess_mode="livemax
 
 @cache
 def store_gauge(name: str, description: str, *labels: str) -> Gauge:
-    """Creates a gauge of the whole database on first use. `oncekey_store_up` would report an outage until then."""
+    """Returns a gauge that describes the whole database, and creates it on first use.
+
+    If it were created at import, `oncekey_store_up` would be 0, and report an outage, until the first sweep.
+    """
     return Gauge(name, description, labels, multiprocess_mode="mostrecent")
 
 
 @cache
 def declare_route(route: str) -> None:
-    """Starts the counters that alerts use at zero. Prometheus sees no increase in a series's first value."""
+    """Initializes to zero the counters that alerts use for a route.
+
+    Prometheus does not count the first value of a series as an increase, so an alert would otherwise miss the first
+    event.
+    """
     for code in ("key-reused", "in-progress"):
         problems.labels(route, code)
 
 
 def forget_dead_workers() -> None:
-    """In multiprocess mode, a killed worker's gauges count until someone reports it. uvicorn has no hook for that."""
+    """Removes the gauges of dead worker processes, in the multiprocess mode of `prometheus_client`.
+
+    A killed worker's gauges count until something calls `mark_process_dead`, and uvicorn has no hook for doing so.
+    """
     directory = os.environ.get("PROMETHEUS_MULTIPROC_DIR")
     if not directory or os.name != "posix":
         return
     pids = {path.stem.rpartition("_")[2] for path in Path(directory).glob("gauge_livesum_*.db")}
     if str(os.getpid()) not in pids:
-        return  # The application identifies its workers in another way.
+        return  # The files are not named by PID, so we cannot tell which workers are dead.
     for pid in filter(str.isdecimal, pids):
         with suppress(OSError, OverflowError):
             try:

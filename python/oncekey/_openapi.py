@@ -52,7 +52,8 @@ def document_problems(operation: dict[str, Any], settings: Settings) -> None:
     for code in codes:
         example = ProblemError(code).render(settings)
         response = operation.setdefault("responses", {}).setdefault(str(example.status), {"description": ""})
-        # With the status 202, `in-progress` is not a problem document, and has no advice.
+        # Take the description from the 409 form. With the status 202, `in-progress` is not a problem document, and its
+        # `detail` gives no advice.
         advice = _body(ProblemError(code), replace(settings, in_progress_status=409))["detail"]
         line = f"`{code}`: {advice}"
         if line not in response["description"]:

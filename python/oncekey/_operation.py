@@ -59,9 +59,9 @@ class Operation:
         order_id = operation.step("order", db, save_order, payment_id, charge_id)
         ```
 
-        `database`, the function and its result are as for `once`. Pass the handler's own session or connection,
-        because requests that each wait for a second one can use up the pool. The arguments are not compared. Only
-        `name` identifies the step, so keep it when you change the code.
+        `database`, the function and its result are as for `once`. Pass the handler's own session or connection. If each
+        request waited for a second connection, requests could use up the pool. The arguments are not compared. Only
+        `name` identifies the step, so do not rename a step when you change the code.
 
         Check a balance, a stock or a quota inside the step that changes it. If you checked a balance before the step
         that debits it, a retry would see its own debit.
@@ -99,21 +99,22 @@ class Operation:
 
 
 def unrecorded_operation(attempt: Attempt | None = None) -> Operation:
-    """Returns the operation of a request that has no key. No retry shares it."""
+    """Returns an operation with a random ID, for a request that has no claim. A retry gets a different ID."""
     return Operation(str(uuid4()), "", attempt)
 
 
 class OperationContext:
-    """Holds the running operation. A request or a call of `once` enters an empty context of its own.
+    """Holds the operation that `current_operation` returns. Each request and each call of `once` enters its own.
 
-    Threads and tasks get a copy of the context variables, which all refer to the same object.
+    The context variable refers to this mutable object instead of to the operation. Threads and tasks get copies of the
+    variable, and this way they all see an operation that is set after the copy was made.
     """
 
     operation: Operation | None = None
 
     @property
     def attempt(self) -> Attempt | None:
-        """The attempt of the resumable route that the operation is, or is part of."""
+        """The attempt of the resumable route in which the operation runs, or None outside such a route."""
         operation = self.operation
         return None if operation is None else operation._attempt  # noqa: SLF001, because only users must not see it
 
@@ -122,16 +123,22 @@ class OperationContext:
         return self
 
     def __exit__(self, *_: object) -> None:
-        # Copies of the context variables can outlive the block. uvicorn may even start the next request in one.
+        # Clear the operation, because copies of the context variable can outlive the block. uvicorn may even start the
+        # next request in such a copy, and that request would see this operation.
         self.operation = None
         try:
             _context.reset(self._token)
         except ValueError:
-            return  # FastAPI enters and exits a synchronous dependency in different contexts.
+            # The reset fails in a synchronous FastAPI dependency, which is entered and exited in different contexts.
+            return
 
 
 class GeneratorContext(OperationContext):
-    """Is entered for each piece of a generator, and keeps its operation in between, for the generator's tasks."""
+    """A context that is entered again for each piece of a streamed body.
+
+    Unlike its base class, it keeps its operation on exit, because the next piece and any tasks that the generator has
+    started still need it.
+    """
 
     def __exit__(self, *_: object) -> None:
         _context.reset(self._token)
@@ -151,10 +158,10 @@ def ensure_operation() -> None:
 
 
 def current_operation() -> Operation:
-    """Returns the operation of the innermost protected handler or function of `once`. A step has its route's.
+    """Returns the operation of the innermost protected handler or `once` call. In a step, that is the route's.
 
     Without a key, or with `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError`
-    anywhere else.
+    outside a protected handler or a function that `once` calls.
     """
     operation = current_context().operation
     if operation is None:
@@ -163,7 +170,10 @@ def current_operation() -> Operation:
 
 
 def to_text(name: str, value: object) -> str:
-    """Converts an ID or a key. Other types are refused, because `str` may give many objects the same text."""
+    """Returns a scope's part or a key as text. Raises `TypeError` unless it is a str, an int or a UUID.
+
+    Other types are refused because `str` may give different objects the same text, and they would share their keys.
+    """
     if isinstance(value, bool) or not isinstance(value, ScopePart):
         raise TypeError(f"the {name} must be a str, an int or a UUID, not {type(value).__name__}")
     return str(value)
@@ -172,7 +182,8 @@ def to_text(name: str, value: object) -> str:
 def encode_scope(scope: object) -> str | None:
     """Returns the stored form of a scope, or None if the caller or a part of the scope is missing.
 
-    A tuple becomes a JSON array. So does a single ID that starts with a bracket, which could imitate one.
+    A tuple of several IDs becomes a JSON array. So does a single ID that starts with a bracket, which could otherwise
+    collide with the array of a tuple.
     """
     parts = scope if isinstance(scope, tuple) else (scope,)
     texts = [to_text("scope", part) for part in parts if part is not None]

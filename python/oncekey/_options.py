@@ -19,7 +19,10 @@ _RESUMABLE_LEASE = timedelta(seconds=30)
 
 
 class Mode(Enum):
-    """What happens after a failure. Only a handler's author knows what is safe, so it is not a shared option."""
+    """How a route is protected, which decides what a retry does after a failure.
+
+    Each route chooses its own mode, because only the handler's author knows what is safe to repeat.
+    """
 
     AT_MOST_ONCE = "at-most-once"
     RESUMABLE = "resumable"
@@ -30,7 +33,9 @@ class Mode(Enum):
 class RouteOptions(TypedDict, total=False):
     """The options that can differ between routes.
 
-    Those that the gateway has too mean the same there, except `lease` and `idle_timeout`.
+    The gateway also has settings named `lease` and `idle_timeout`, but they mean something else. Here, `lease` limits
+    one attempt, and is never renewed. The gateway's `lease` covers a whole process, and heartbeats renew it. Here,
+    `idle_timeout` limits an idle database transaction. The gateway's `idle_timeout` closes idle client connections.
     """
 
     enabled: bool
@@ -38,7 +43,7 @@ class RouteOptions(TypedDict, total=False):
     require_key: bool
     """Whether a POST or PATCH without a key gets 400, which is the default, or runs unprotected.
 
-    A resumable route always needs a key.
+    A resumable route always needs a key, even if the application sets this to False.
     """
     key_from: Sequence[str]
     """Where the key is, if not in `key_header`: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER` or `body`.
@@ -75,13 +80,20 @@ class RouteOptions(TypedDict, total=False):
     """Response headers that are not recorded."""
 
     lease: timedelta
-    """How long an attempt may run before it counts as lost. The default is 5 minutes, or 30 seconds if resumable."""
+    """How long an attempt may run before its outcome counts as unknown.
+
+    The default is 5 minutes, or 30 seconds on a resumable route. It is not renewed, so set it above the time of your
+    slowest request. Transactional routes do not use it.
+    """
     unknown_ttl: timedelta
     """How long an unknown outcome blocks its key. The default is 30 days."""
     retry_window: timedelta
     """Resumable routes: how long after the first attempt a retry may run again. The default is 23 hours."""
     commits_before_response: bool
-    """FastAPI: promises that nothing commits after the response, which is then recorded before background tasks."""
+    """FastAPI: set it to True if nothing commits after the response is sent.
+
+    oncekey then records the response before background tasks run, instead of after them. The default is False.
+    """
 
     idle_timeout: timedelta
     """Transactional routes: how long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
@@ -128,7 +140,7 @@ class Settings:
     fingerprint_ignore: Sequence[str] = ()
     fingerprint_headers: Sequence[str] = ()
     ttl: timedelta = timedelta(hours=48)
-    # Shorter than the gateway's, because gunicorn kills a synchronous worker that waits for 30 seconds.
+    # Shorter than the gateway's default, because gunicorn kills a synchronous worker whose request takes 30 seconds.
     duplicate_wait: timedelta = timedelta(seconds=10)
     in_progress_status: int = 409
     release_status: StatusList | None = None
@@ -160,7 +172,11 @@ class Settings:
     route_options: frozenset[str] = frozenset()  # The names of the options that the route has set.
 
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
-        """Returns a copy with `options`, which must be among those of the class `allowed`."""
+        """Returns a copy with `options` applied.
+
+        Raises `ConfigurationError` for an invalid value, or for an option that the `TypedDict` in `allowed` does not
+        declare.
+        """
         if not options:
             return self
         for name, value in options.items():
@@ -174,7 +190,7 @@ class Settings:
             if name not in allowed.__annotations__:
                 raise ConfigurationError(f"{name} cannot differ between routes; set it for the whole application")
             _check(name, value)
-        # A route cannot turn on what its application has turned off.
+        # Once `enabled` is False it stays False, so that a route cannot turn oncekey on in a disabled application.
         settings = replace(self, **{**options, "enabled": self.enabled and options.get("enabled", True)})
         try:
             _core.check_namespace(settings.namespace)

@@ -182,7 +182,7 @@ async def aresolve(
 
 
 class _UnknownFunctions(Functions):
-    """The SQL functions that no request needs."""
+    """Adds the SQL functions for listing and resolving unknown outcomes to those that requests use."""
 
     async def list_unknown(
         self, connection: Connection, namespace: str, include_errors: bool
@@ -201,7 +201,7 @@ class _UnknownFunctions(Functions):
             (is_resolved,) = await self._call(connection, _RESOLVE, *arguments)
         except Exception as error:
             if sqlstate(error) == _INVALID_PARAMETER_VALUE:
-                # The function's own message follows the names of the driver's classes.
+                # Keep only the SQL function's own message, without the names of the driver's classes before it.
                 raise ValueError(describe(error).split("oncekey: ", 1)[-1]) from None
             raise
         return bool(is_resolved)

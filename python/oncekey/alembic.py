@@ -14,7 +14,7 @@ def install_schema(schema: str = "oncekey") -> None:
     On a database other than PostgreSQL, where oncekey can only run disabled, it does nothing.
     """
     if op.get_context().dialect.name == "postgresql":
-        # `text` would take a colon for the start of a parameter.
+        # Escape the colons, because SQLAlchemy's `text` would read them as the start of a bind parameter.
         op.execute(text(_core.install_statement(schema).replace(":", r"\:")))
 
 

@@ -24,7 +24,8 @@ Args = TypeVarTuple("Args")
 
 _ROUTE = "once"
 
-# No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+# This prefix keeps the keys of `once` apart from those of requests. A request's scope cannot start with it, because
+# `encode_scope` turns any scope that starts with a bracket into a JSON array.
 _SCOPE_PREFIX = "[once] "
 
 # When this process may next sweep each schema, by `time.monotonic()`.
@@ -43,7 +44,11 @@ class OnceOptions(TypedDict, total=False):
     idle_timeout: timedelta
     """How long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
     fingerprint_ignore: Sequence[str]
-    """JSON pointers to values that may differ: `/sent_at` in `payload`, or else `/0/sent_at` in the first argument."""
+    """JSON pointers to values that may differ in a duplicate.
+
+    They point into `payload`, as in `/sent_at`. Without `payload`, they point into the list of arguments, as in
+    `/0/sent_at`.
+    """
     max_response_size: int
     """The largest result, in bytes. A larger one raises `ValueError`. The default is 1 MiB."""
     namespace: str
@@ -85,21 +90,21 @@ def once(
     after an error or a crash.
 
     `scope` is the kind of work, or the account that owns the key. `key` is an ID, or any text or bytes that are not
-    empty. The function is not part of it, so two functions with one scope and key exclude each other. A key is kept
-    for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for at least that route's
-    `retry_window`.
+    empty. Only the scope and the key identify the call, so a different function with the same pair counts as a
+    duplicate. A key is kept for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for
+    at least that route's `retry_window`.
 
     A duplicate must have the same `args`. They can contain bytes, JSON types, UUIDs, decimals, dates, dataclasses and
-    Pydantic models. To compare another such value instead, pass it as `payload`. If the arguments may differ, pass
-    `payload=None` in every call, which compares nothing. What a lambda, a `partial` or a method's object holds is
-    never compared.
+    Pydantic models. To compare another value of those types instead of `args`, pass it as `payload`. To compare
+    nothing, pass `payload=None` in every call. Values that the function carries with it are never compared, such as
+    those that a lambda captures, the arguments of a `partial`, or a method's `self`.
 
     The result can contain JSON values, tuples, UUIDs, decimals, dates and times, so return a row's ID instead of
     the row. Every call gets an equal copy of it.
 
-    With `join=True`, the function runs in a transaction that is already open, and commits only when that does.
-    In Django, the `ONCEKEY` setting supplies the defaults of the options. With django-tenants, each tenant has its
-    own keys.
+    With `join=True`, the function runs in a transaction that is already open, and commits only when that transaction
+    does. In Django, the `ONCEKEY` setting supplies the defaults of the options. With django-tenants, each tenant has
+    its own keys. If you select a tenant's schema in any other way, put the tenant in `scope`.
 
     Raises:
 
@@ -186,7 +191,10 @@ class _OnceCall(TransactionalCall):
         await connection.begin(nested=True)
 
     async def _sweep_if_due(self) -> None:
-        """A consumer has no lifecycle to which a timer could be tied, so its own calls sweep from time to time."""
+        """Deletes expired records, at most once per `sweep_interval` in this process.
+
+        `once` has no startup or shutdown hook from which to run a background task, so its calls do the sweeping.
+        """
         interval = self._settings.sweep_interval
         now = time.monotonic()
         if interval and now >= _next_sweep.get(self._settings.schema, now):
@@ -199,7 +207,7 @@ class _OnceCall(TransactionalCall):
 
 
 def _compared(args: tuple[object, ...], payload: object) -> object:
-    """Returns what a duplicate must repeat. That is no bytes if there is nothing to compare."""
+    """Returns the value that must be equal in a duplicate call, or `b""` if there is nothing to compare."""
     if payload is ...:
         return args or b""
     return b"" if payload is None else payload

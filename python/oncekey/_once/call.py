@@ -24,10 +24,14 @@ _functions = cache(Functions)
 
 
 class TransactionalCall:
-    """`name` is that of the public function, such as `once` or `astep`. Only the `a` forms are asynchronous."""
+    """One call of a function whose writes commit together with a key. It is the base class for `once` and steps.
+
+    `name` is the public function that was called, for error messages: `once`, `aonce`, `step` or `astep`. A leading `a`
+    makes the call asynchronous.
+    """
 
     may_have_committed = False
-    """Whether this call or another one may have committed the function's writes."""
+    """Whether the function's writes may have been committed, by this call or by a duplicate."""
 
     is_replay = False
 
@@ -41,7 +45,10 @@ class TransactionalCall:
         self._functions = _functions(settings.schema)
 
     async def _begin(self, connection: Connection) -> None:
-        """Begins the call's transaction. Raises `TransactionError` if one that is open is in the way."""
+        """Begins the call's transaction.
+
+        Raises `TransactionError` if the connection has an open one that cannot be used.
+        """
         raise NotImplementedError
 
     async def _record(self, connection: Connection, result: Response) -> None:
@@ -100,7 +107,11 @@ class TransactionalCall:
         )
 
     async def _claim_or_wait(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
-        """Returns the recorded result, or a connection whose transaction has the claim. `stack` rolls that back."""
+        """Claims the key, waiting for up to `duplicate_wait` while another call holds it.
+
+        Returns the connection and the state of the key, which is `claimed` or `completed`. Raises for any other state.
+        Closing `stack` rolls back an uncommitted claim, and releases the connection.
+        """
         connection, found = await self._claim(stack)
         if found.result == "in_progress":
             wait = Wait(self._settings)
@@ -132,15 +143,20 @@ class TransactionalCall:
         connection.guard_writes()
         found = await self._functions.claim(connection, self._identity, self._settings)
         if found.is_unconfirmed:
-            # A failover could still undo the first execution. The commit then waits for the standbys.
+            # Make the commit below wait until the synchronous standbys have the record. Otherwise a failover could undo
+            # the first execution after we have returned its result.
             await self._functions.confirm(connection)
         if found.result != "claimed":
-            # Nothing was written. Unlike a rollback, this leaves a session's objects as the first call did.
+            # End the transaction, which holds none of the function's writes, with a commit. A rollback would expire the
+            # session's objects, so a replay would leave them in a different state than the first call did.
             await connection.commit()
         return connection, found
 
     async def _commit(self, connection: Connection, result: object) -> Any:
-        """Returns the result as a replay will."""
+        """Commits the function's writes together with its result.
+
+        Returns the result after encoding and decoding it, so that the first call and a replay return equal values.
+        """
         if connection.usage_error is not None:
             raise connection.usage_error
         body = values.encode_result(result)
@@ -174,7 +190,10 @@ def _name_of(function: object) -> str:
 
 
 def _discard(work: object) -> None:
-    """Python would warn that a coroutine was never awaited, which says less than oncekey's error."""
+    """Closes a coroutine or cancels a future that oncekey refuses to run.
+
+    Otherwise Python would add a "never awaited" warning, which distracts from oncekey's own error.
+    """
     if inspect.iscoroutine(work):
         work.close()
     elif isinstance(work, asyncio.Future):

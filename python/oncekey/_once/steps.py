@@ -1,7 +1,8 @@
 """The steps of a resumable operation.
 
-Each step is a record of its own. Its scope has the operation's ID and fingerprint, so a different request that gets
-the key later has other steps. It does not expire by itself: a sweep deletes it after the operation's record.
+Each step has its own record. The step's scope contains the operation's ID and fingerprint, so a different request that
+later reuses the key does not get these steps' results. A step's record does not expire by itself: a sweep deletes it
+after the operation's record is gone.
 """
 
 import hashlib
@@ -19,7 +20,7 @@ from oncekey._once.call import TransactionalCall
 from oncekey._options import LONGEST_RETENTION, Settings
 from oncekey._store.functions import Identity
 
-# Steps have no payload to compare.
+# All steps use the same fingerprint, because their arguments are not compared.
 _FINGERPRINT = hashlib.sha256().digest()
 
 
@@ -27,7 +28,7 @@ class Attempt:
     """One run of a resumable route's handler. `identity` is None if oncekey is disabled."""
 
     has_progress = False
-    """Whether it may have committed a step or derived a key."""
+    """Whether this attempt may have committed a step or derived a key."""
 
     def __init__(self, settings: Settings, identity: Identity | None) -> None:
         self.settings = settings
@@ -36,7 +37,10 @@ class Attempt:
         self._lock = threading.Lock()
 
     def restart(self) -> None:
-        """Called when middleware runs the handler again after an exception. It then passes its steps again."""
+        """Forgets which steps have run, because middleware is calling the handler again after an error.
+
+        Otherwise the handler's second pass would be refused for using a step's name twice.
+        """
         self._names.clear()
 
     async def run_step(
@@ -75,18 +79,21 @@ class _StepCall(TransactionalCall):
             idle_timeout=route.idle_timeout,
             max_response_size=max(route.max_response_size, Settings.max_response_size),
         )
-        # No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+        # This prefix keeps the keys of steps apart from those of requests. A request's scope cannot start with it,
+        # because `encode_scope` turns any scope that starts with a bracket into a JSON array.
         scope = f"[step] {operation.operation_id} {operation.fingerprint.hex()}" if operation else "[step]"
         key = values.encode_key(name)
         step_id = _core.operation_id(settings.namespace, scope, key)
         identity = Identity(step_id, scope, key, settings.recipe, _FINGERPRINT, lambda _: _FINGERPRINT, route="step")
         super().__init__(method, source, settings, identity)
         self._operation = operation
-        # An operation can be resumed, stay unknown, be resolved as failed, and then wait for a retry.
+        # How long to keep the step if its operation's record is missing. This covers the longest life of an operation:
+        # it is resumed, stays unknown, is resolved as failed, and then waits for a retry.
         self._fallback_ttl = min(route.retry_window + route.lease + route.unknown_ttl + route.ttl, LONGEST_RETENTION)
 
     async def _begin(self, connection: Connection) -> None:
-        # In a request, authentication or reading an attribute has usually begun a session's transaction.
+        # Take over an open transaction if it has only read. In a request, authentication or a lazy load has usually
+        # begun the session's transaction already, so refusing it would fail most steps.
         is_open = connection.in_transaction()
         if is_open and not await connection.has_only_read():
             raise TransactionError(

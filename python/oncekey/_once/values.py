@@ -12,13 +12,14 @@ from ipaddress import IPv4Address, IPv6Address
 from typing import Any
 from uuid import UUID
 
-# A key that the table cannot store is replaced by its hash. So is one that looks like such a hash.
+# Matches the keys that are stored unchanged. Any other key is replaced by its hash. That includes a key that starts
+# with `sha256:`, which could otherwise collide with a hashed one.
 _PLAIN_KEY = re.compile(r"(?!sha256:)[!-~]{1,255}")
 
-# A result marks the values that JSON has no type for: {"$type": "uuid", "value": "..."}.
+# In a stored result, a value that JSON has no type for is tagged like this: {"$type": "uuid", "value": "..."}.
 _TYPE = "$type"
 
-# A datetime is also a date, so it comes first.
+# Maps each tag to its class and its parser. `datetime` must come before `date`, because it is a subclass of `date`.
 _TYPES: dict[str, tuple[type, Callable[[str], object]]] = {
     "uuid": (UUID, UUID),
     "decimal": (Decimal, Decimal),
@@ -39,7 +40,10 @@ def encode_key(key: str | bytes) -> str:
 
 
 def encode_payload(payload: object) -> bytes:
-    """Equal values get equal JSON, whether they arrive parsed or as text, such as a UUID and its string."""
+    """Returns the JSON that is fingerprinted for `payload`.
+
+    A value and its text form, such as a UUID and its string, give the same JSON. A duplicate may arrive in either form.
+    """
     try:
         return json.dumps(_to_json(payload)).encode()
     except (TypeError, RecursionError) as error:
@@ -61,7 +65,8 @@ def _to_json(value: object) -> object:
 
 def _payload_value(value: Any) -> object:
     if isinstance(value, Decimal):
-        # `normalize` would round to the context's precision.
+        # Strip trailing zeros, so that 1.50 equals 1.5. `Decimal.normalize` would also round to the context's
+        # precision.
         text = f"{value:f}"
         return text.rstrip("0").rstrip(".") if "." in text else text
     if isinstance(value, UUID):
@@ -75,20 +80,23 @@ def _payload_value(value: Any) -> object:
     if isinstance(value, set | frozenset):
         return sorted(map(_to_json, value), key=json.dumps)
     if hasattr(value, "get_secret_value"):
-        return value.get_secret_value()  # Only its hash is stored.
+        return value.get_secret_value()  # The secret is not stored. Only the hash of the whole payload is.
     if hasattr(type(value), "model_fields"):
         return _model_fields(value)
     if type(value).__module__.startswith("pydantic") or isinstance(
         value, bytes | timedelta | IPv4Address | IPv6Address
     ):
-        return str(value)  # Further types that the fields of a model can have, such as URLs.
+        return str(value)  # Compare the other types that a model's fields can have, such as URLs, by their text.
     raise TypeError(
         f"a {type(value).__name__} is not a JSON value, UUID, decimal, date, time, enum, dataclass or Pydantic model"
     )
 
 
 def _model_fields(model: Any) -> dict[str, object]:
-    """Leaves out defaults. A deploy may add a field, and a generated value, such as the time, differs in a retry."""
+    """Returns the fields of a Pydantic model that a duplicate must repeat, leaving out those that have their default.
+
+    Otherwise a duplicate would differ after a deploy has added a field, or if a default is generated, such as the time.
+    """
     values = dict(getattr(model, "model_extra", None) or {})
     is_stored = hasattr(model, "__table__")  # The values of a SQLModel row come from the database.
     for name, field in type(model).model_fields.items():
@@ -97,7 +105,8 @@ def _model_fields(model: Any) -> dict[str, object]:
         if type(value) is type(default) and value == default:
             continue
         is_default = field.default_factory is not None and name not in model.model_fields_set
-        # A list may have been filled in place, which does not count as setting it.
+        # Leave out a generated default only if it is a simple, immutable value. A default list may have been filled in
+        # place, and Pydantic does not count that as setting the field.
         if is_stored or not is_default or not isinstance(value, str | int | float | UUID | date | time):
             values[name] = value
     return values
