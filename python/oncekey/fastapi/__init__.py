@@ -37,7 +37,11 @@ __all__ = ["Idempotency"]
 
 
 class _MethodParameter:
-    """FastAPI asks Pydantic about a method's parameters only if the method itself was given to `Depends`."""
+    """Turns a missing call, as in `Depends(idempotency.resumable)`, into a clear error.
+
+    It annotates a parameter of those methods. FastAPI asks Pydantic for that parameter's schema only if the method
+    itself was passed to `Depends`.
+    """
 
     def __get_pydantic_core_schema__(self, *_: object) -> Any:
         raise ConfigurationError(
@@ -52,13 +56,12 @@ ScopeDependency = Annotated[Callable[..., Any], _MethodParameter()]
 class Idempotency(Dependency):
     """A dependency that makes a route execute each operation at most once. The handler is left as it is.
 
-    `database` is where the keys are kept: the application's SQLAlchemy engine, or a PostgreSQL URL. oncekey opens
-    a few connections of its own to it. An asyncpg or psycopg pool is used as it is, so it must not be the one from
-    which requests take their connections. If the database is known only later, as in a lifespan, call `bind`.
+    `database` is where the keys are kept: the application's SQLAlchemy engine, or a PostgreSQL URL. oncekey opens a few
+    connections of its own to it. You can also pass an asyncpg or psycopg pool. oncekey borrows from that pool directly,
+    so it must not be the pool that requests use. If the database is known only later, as in a lifespan, call `bind`.
 
-    `scope` is a dependency that authenticates the caller and returns the `oncekey.Scope` that owns the key, or
-    None to refuse the request. It runs before every replay, as do the dependencies that a route lists before
-    this one.
+    `scope` is a dependency that authenticates the caller and returns the `oncekey.Scope` that owns the key, or None to
+    refuse the request. It runs before every replay, as do the dependencies that a route lists before oncekey's.
 
     Invalid options raise `oncekey.ConfigurationError`.
     """
@@ -77,7 +80,7 @@ class Idempotency(Dependency):
         self.database.bind(database)
 
     def init_app(self, app: FastAPI) -> None:
-        """Prepares `app`, and the applications mounted in it. Call it before the application starts."""
+        """Adds oncekey's middleware to `app`, and to the applications mounted in it. Call it before `app` starts."""
         if not self.settings.enabled:
             logger.warning("oncekey is disabled, so a retried request executes again")
         install(app)
@@ -95,8 +98,9 @@ class Idempotency(Dependency):
         only a 2xx, a 302, a 303 or the header `Oncekey-Outcome` ends it. Retries run for `retry_window`.
 
         Make the handler's writes with `Operation.step` or `Operation.astep`, and give providers a key from
-        `Operation.derive_key`. All else runs again, even while an attempt that has outlived its `lease` of
-        30 seconds is still running. After a crash, retries get `in-progress` until that lease has passed.
+        `Operation.derive_key`. All code outside a step runs again in each attempt. Two attempts can overlap if the
+        first outlives its `lease`, 30 seconds by default. After a crash, retries get `in-progress` until that lease has
+        passed.
         """
         watch_sessions()
         return self._derive(Mode.RESUMABLE, scope, options)
@@ -106,9 +110,10 @@ class Idempotency(Dependency):
     ) -> Callable[..., Any]:
         """Returns a dependency that commits a route's writes exactly once, together with its response.
 
-        `get_db` is the dependency from which the handler gets its SQLAlchemy session or connection, or its asyncpg
-        or psycopg connection. The handler runs in one transaction on that, and must not commit. oncekey commits
-        it together with the response, before it sends the response and before any background task runs.
+        `get_db` is the dependency from which the handler gets its SQLAlchemy session or connection, or its asyncpg or
+        psycopg connection. The handler runs in one transaction on that session or connection, and must not commit.
+        oncekey commits the transaction together with the response, before it sends the response and before any
+        background task runs.
 
         The writes commit only if the handler returns a status below 400, or a response with the header
         `Oncekey-Outcome: completed`. Any other error rolls them back, and so does every exception. A retry runs the

@@ -1,4 +1,4 @@
-"""Calls an application's routes for one request, and answers in the handler's place if that must not run."""
+"""Calls an application's routes for one request, and sends a replay or a problem if the handler must not run."""
 
 import asyncio
 from collections.abc import Awaitable
@@ -21,16 +21,19 @@ CALL = "oncekey.call"  # A key of the ASGI scope.
 
 
 class Skipped(HTTPException):
-    """Keeps a handler from running. Its response is replaced, and dependencies do not take its type for a failure."""
+    """Raised to keep a handler from running. oncekey discards the resulting 409, and sends its own response.
+
+    It is an `HTTPException`, so that dependencies that see it do not treat it as an unexpected failure.
+    """
 
     def __init__(self) -> None:
         super().__init__(409, "Not a failure: oncekey answers in place of the handler, as with a replay.")
 
 
 class HandlerDecision(Enum):
-    """What oncekey has decided about the handler."""
+    """Whether oncekey lets the handler run."""
 
-    UNDECIDED = auto()  # The dependency has not been reached. On a route without one, it never is.
+    UNDECIDED = auto()  # oncekey's dependency has not run yet, or the route has none.
     RUNS = auto()
     SKIPPED = auto()
 
@@ -42,7 +45,8 @@ class RouteCall:
 
     _execution: Execution | None = None
     _problem: ProblemError | None = None  # Why the request was refused before authentication.
-    _admission: asyncio.Semaphore | None = None  # Held from the end of the body until the claim.
+    # Held from the end of the request's body until the claim. See `LoopStore.admit`.
+    _admission: asyncio.Semaphore | None = None
     _request: Request | None = None
     _keyed_route: ProtectedRoute | None = None
     _has_received = False
@@ -60,17 +64,18 @@ class RouteCall:
             route = self.routes.find_admission(self._scope)
             if route is not None and self._may_have_key(route):
                 with suppress(ClientDisconnect):
-                    # The body comes first, so that slow uploads cannot use up the admissions.
+                    # Read the body before asking for admission. Otherwise slow uploads could hold all the admissions.
                     await self._body.read_all(route.settings.max_request_size)
                     self._admission = await route.database.store().admit()
             await self._call(app)
             while self.handler_decision is HandlerDecision.SKIPPED:
-                # The dependencies have exited, so a duplicate holds none of the application's connections.
+                # Wait and decide only now that the route's dependencies have exited, so that a waiting duplicate holds
+                # none of the application's connections.
                 reply = await self._decide()
                 if reply is not None:
                     await send_response(reply, self._send)
                     return
-                # The duplicate has waited, and its key is free again.
+                # The key became free while the duplicate waited. Restore the request, and call the routes again.
                 self.handler_decision = HandlerDecision.UNDECIDED
                 self._body.rewind()
                 self._scope.clear()
@@ -78,14 +83,14 @@ class RouteCall:
                 await self._call(app)
         finally:
             self._leave_admission()
-            self._scope.pop(CALL, None)  # They refer to each other.
+            self._scope.pop(CALL, None)  # Break the reference cycle between the ASGI scope and this object.
             if self.handler_decision is HandlerDecision.RUNS:
                 self.state.leave_route()
 
     async def start(self, route: ProtectedRoute, scope: object, db: object) -> None:
         """Claims the key for the caller `scope`. Raises `Skipped` unless the handler may run."""
         try:
-            # A duplicate that has waited comes here a second time, with its execution.
+            # Create the execution only once. A duplicate that has waited comes here again, and keeps its execution.
             if self._execution is None:
                 request = self._read_request()
                 self._execution = route.create_execution(request)
@@ -112,7 +117,8 @@ class RouteCall:
                 self.state.note_error(error)
             if self.handler_decision is not HandlerDecision.SKIPPED or not isinstance(error, Exception):
                 raise
-            # The route is only unwinding, and the client must get the recorded response.
+            # Log the error instead of raising it. The handler did not run, and the client must still get the replay or
+            # the problem.
             logger.warning("a dependency failed while its handler was being skipped", exc_info=True)
 
     async def _decide(self) -> Response | None:
@@ -126,7 +132,8 @@ class RouteCall:
 
     async def _receive(self) -> Message:
         if not self._has_received:
-            # The router has chosen a route by now. The bodies of other requests are not copied or limited.
+            # On the first read, find the route that the router has chosen. Copy and limit the body only if that route
+            # is protected and the request may have a key.
             self._has_received = True
             route = self.routes.find(self._scope)
             if route is not None and self._may_have_key(route):

@@ -1,4 +1,4 @@
-"""oncekey's own connections, on an event loop."""
+"""Runs oncekey's own statements and background work in FastAPI, with one store for each event loop."""
 
 import asyncio
 import sys
@@ -16,10 +16,12 @@ from oncekey._errors import ConfigurationError
 from oncekey._options import Settings
 from oncekey._store.base import IDLE_SECONDS, Store, Work
 
-# oncekey does not use FastAPI's threads. A commit must not queue behind handlers that wait for its connection.
+# The limit for oncekey's own threads, which is high enough that calls do not queue. oncekey does not share FastAPI's
+# threads: handlers that wait for a connection could fill those, and block the commit that would free one.
 _MAX_THREADS = 1000
 
-# A loop without a lifespan is usually a test's, and ends before a sweep would be of use.
+# The delay before the first sweep if a request starts the store, instead of a lifespan. That usually means a test,
+# whose loop ends before a sweep would be useful.
 _FIRST_SWEEP_SECONDS = 10
 
 
@@ -52,7 +54,7 @@ class Database:
         loop = asyncio.get_running_loop()
         store = self._stores.get(loop)
         if store is None or store.is_stopped:
-            # Test clients create many loops.
+            # Drop the stores of closed loops. Test clients create many loops, whose stores would pile up.
             self._stores = {other: store for other, store in self._stores.items() if not other.is_closed()}
             store = self._stores[loop] = LoopStore(
                 self._settings, self._pool and self._pool.separate(), first_sweep_seconds
@@ -76,10 +78,10 @@ class Database:
 
 
 class LoopStore(Store):
-    """Runs a synchronous driver in threads, so that the loop never waits for the database."""
+    """The store of one event loop. It runs a synchronous driver in threads, so that the loop is never blocked."""
 
     def __init__(self, settings: Settings, pool: Pool | None, first_sweep_seconds: float) -> None:
-        """Without a pool, it can only run steps on the application's connections."""
+        """`pool` is None if oncekey is disabled. Only `run_on`, which uses the application's connection, works then."""
         super().__init__(settings)
         self._pool = pool
         self._places = asyncio.Semaphore(settings.max_connections)
@@ -95,11 +97,14 @@ class LoopStore(Store):
         return self._maintenance is not None and self._maintenance.done()
 
     async def admit(self) -> asyncio.Semaphore | None:
-        """Waits until a request may authenticate. Returns the semaphore to release once it has its claim.
+        """Limits how many requests are between authentication and their claim, to prevent a deadlock.
 
-        A synchronous session keeps its connection from authentication until the handler gets one of FastAPI's
-        threads. Requests that arrive during the claim could take all threads and wait there for a connection, which
-        is a deadlock. So they wait here instead, but for no longer than `store_timeout`.
+        Returns the semaphore to release after the claim. If the wait exceeds `store_timeout`, returns None, and the
+        request goes on without admission.
+
+        A synchronous session holds its connection from authentication until its handler gets one of FastAPI's threads.
+        While those requests wait for their claims, newer ones could take all the threads and block there, waiting for a
+        connection. Then neither group could continue.
         """
         try:
             async with asyncio.timeout(self.settings.store_timeout.total_seconds()):
@@ -118,7 +123,10 @@ class LoopStore(Store):
             await asyncio.wait([self._maintenance], timeout=2 * self.settings.store_timeout.total_seconds())
 
     async def _maintain_until_stopped(self) -> None:
-        """Without a lifespan, it is the loop that cancels this task when it ends."""
+        """Runs the background work until it is cancelled, and then tries the waiting writes and closes the connections.
+
+        `stop` cancels it. In an application without a lifespan, it is cancelled when the event loop ends.
+        """
         try:
             await self.maintain(self._first_sweep_seconds)
         finally:
@@ -135,7 +143,7 @@ class LoopStore(Store):
         await asyncio.sleep(seconds)
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        # In a task of its own, the driver can take its time to clean up after a timeout.
+        # Run the call in its own task. After a timeout we can then return at once, while the driver cleans up.
         task = asyncio.create_task(self._run_in_turn(op, work))
         try:
             await asyncio.wait([task], timeout=timeout)
@@ -151,17 +159,21 @@ class LoopStore(Store):
     def _forget(self, task: asyncio.Task[Any]) -> None:
         self._calls.remove(task)
         if not task.cancelled():
-            task.exception()  # Nobody else retrieves it.
+            task.exception()  # Retrieve the exception, or asyncio would log that it was never retrieved.
 
     async def _run_in_turn(self, op: str, work: Work[T]) -> T:
         assert self._pool is not None
-        # A record does not wait behind claims, because a crash before it is written would block its key.
+        # Let the write of an outcome skip `_queue`, so that it does not wait behind all queued claims. The longer it
+        # waits, the more likely a crash is to leave its key blocked.
         async with nullcontext() if op == "complete" else self._queue, self._places:
             step = self._watchdog.run(self._pool, work)
             return await (step if self._pool.is_async else self._finish_in_thread(step))
 
     async def _finish_in_thread(self, step: Coroutine[Any, Any, T]) -> T:
-        """A thread cannot be cancelled, so a cancellation waits for it."""
+        """Runs `step` in a thread.
+
+        If the caller is cancelled, it first waits for the thread, which cannot be cancelled.
+        """
         task = asyncio.ensure_future(anyio.to_thread.run_sync(run_sync, step, limiter=self._threads))
         try:
             return await asyncio.shield(task)
@@ -170,13 +182,16 @@ class LoopStore(Store):
             raise
 
     async def run_on(self, connection: Connection, step: Coroutine[Any, Any, T]) -> T:
-        """Finishes the step even if the request is cancelled, so that nothing else uses the connection meanwhile."""
+        """Runs `step` on the application's connection, shielded from the request's cancellation.
+
+        Otherwise the request's cleanup could use the connection while the step is still running on it.
+        """
         with anyio.CancelScope(shield=True):
             return await (step if connection.is_async else self._finish_in_thread(step))
         raise AssertionError("nothing cancels the scope")
 
 
 def _admission_limit() -> int:
-    """Leaves a quarter of FastAPI's threads to the requests that have their claim."""
+    """Returns how many requests `admit` lets in: three quarters of FastAPI's threads, leaving the rest for handlers."""
     threads = min(anyio.to_thread.current_default_thread_limiter().total_tokens, sys.maxsize)
     return max(int(threads * 0.75), 1)

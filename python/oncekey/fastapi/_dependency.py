@@ -29,7 +29,8 @@ class Dependency(Protection):
         root: Protection | None = None,
     ) -> None:
         super().__init__(database, settings, scope, get_db, root)
-        # FastAPI finds the dependencies of a dependency in its signature.
+        # Build the signature at run time. FastAPI reads it to find the dependencies to call first: `scope` and
+        # `get_db`.
         parameters = [
             inspect.Parameter("request", inspect.Parameter.KEYWORD_ONLY, annotation=HTTPConnection),
             inspect.Parameter("scope", inspect.Parameter.KEYWORD_ONLY, default=Depends(scope)),
@@ -39,7 +40,10 @@ class Dependency(Protection):
         self.__signature__ = inspect.Signature(parameters)
 
     async def __call__(self, *, request: HTTPConnection, scope: object, db: object = None) -> AsyncIterator[None]:
-        """Claims the key. Unless the handler may run, it raises `Skipped`, and the middleware responds."""
+        """Claims the key.
+
+        If the handler must not run, raises `Skipped`, and oncekey's middleware sends the response.
+        """
         if request.scope.get("method", "GET") in SAFE_METHODS:
             ensure_operation()
             yield
@@ -57,12 +61,14 @@ class Dependency(Protection):
             return
         errors = route.errors_before(request)
         if errors:
-            # An earlier dependency, which may be an access check, has not run.
+            # FastAPI skipped an earlier dependency because its parameters are invalid. That may be an access check, so
+            # refuse the request before it can get a replay.
             raise RequestValidationError(errors)
         await call.start(route, scope, db)
         execution = call.state.execution
         assert execution is not None
-        # The application's dependency exits next, and must not commit what is left of oncekey's transaction.
+        # Roll back oncekey's transaction if it is still open when the route exits. `get_db` exits next, and might
+        # otherwise commit what is left of it.
         try:
             yield
         except BaseException as error:

@@ -4,8 +4,8 @@
 - An application's `user_middleware` and `middleware_stack`.
 - The names of two functions in a traceback.
 
-Each use says why no documented interface does the job. Routes are only read. `check_assumptions` runs at startup,
-so that a version that differs is refused.
+Each use says why no documented interface does the job. This module never changes a route. `check_assumptions` runs at
+startup, and refuses a version of FastAPI whose routes it cannot read.
 """
 
 import inspect
@@ -34,12 +34,13 @@ from oncekey._errors import ConfigurationError
 Function = Callable[..., Any]
 
 
-# The parameters of one kind that a dependency has, with the attribute of a request that has their values.
+# A dependency's parameters of one kind, such as its headers, and the name of the request attribute with their values.
 Parameters = tuple[Sequence[Any], str]
 
 
 def require_fastapi() -> None:
-    # In older versions, a dependency closed its session before the response was ready to be recorded.
+    # Before 0.118, a `yield` dependency exited before the response was sent, so its session was closed too early for
+    # oncekey to record the response.
     if tuple(map(int, fastapi.__version__.split(".")[:2])) < (0, 118):
         raise ConfigurationError(f"oncekey needs FastAPI 0.118 or later, not {fastapi.__version__}")
 
@@ -96,7 +97,7 @@ class Route:
         return takewhile(lambda other: other.call is not dependency, order)
 
     def shares_result(self, get_db: Function, dependency: object) -> bool:
-        """Returns whether the handler gets the result of `get_db` that `dependency` gets, until the response."""
+        """Returns whether the handler and `dependency` share one session from `get_db`, until the response is sent."""
         owner = next(dependant for dependant in self._solved if dependant.call is dependency)
         own = next(dependant for dependant in owner.dependencies if dependant.call is get_db)
         lifetimes = [use for use in self._solved if use.call is get_db] + list(_in_solving_order(own))
@@ -105,7 +106,7 @@ class Route:
         return all(use.use_cache and _cached_scopes(use) == _cached_scopes(own) for use in self.uses_of(get_db))
 
     def uses_of(self, get_db: Function) -> list[Dependant]:
-        """Returns the handler's arguments that are `get_db`, or else the places where its arguments depend on it."""
+        """Returns where the handler uses `get_db`: in its own arguments, or else in their dependencies."""
         arguments = [argument for argument in self._root.dependencies if argument.name is not None]
         reached = [use for argument in arguments for use in _in_solving_order(argument)]
         return [use for use in arguments if use.call is get_db] or [use for use in reached if use.call is get_db]
@@ -122,8 +123,8 @@ def validate(parameters: list[Parameters], request: HTTPConnection) -> list[Any]
 def precedes_handler(error: BaseException | None) -> bool:
     """Returns whether FastAPI or a dependency provably raised `error` before the handler was called.
 
-    FastAPI does not say whether the handler has started, but the traceback does. If a later version renames these
-    functions, the answer is False, which keeps the key.
+    FastAPI does not say whether the handler has started, so this looks for the names of its functions in the traceback.
+    If a later version renames them, this returns False. That is the safe answer, because the key is then not released.
     """
     frames = [] if error is None else [frame.f_code.co_qualname for frame, _ in walk_tb(error.__traceback__)]
     if "get_request_handler.<locals>.app" not in frames:
@@ -133,10 +134,13 @@ def precedes_handler(error: BaseException | None) -> bool:
 
 
 def _cached_scopes(dependant: Any) -> set[str]:
-    """FastAPI calls a dependency once for each set of OAuth scopes. Since 0.123, only if it can see them.
+    """Returns the OAuth scopes that are part of FastAPI's cache key for a dependency.
 
-    This mirrors the key of its cache, which is not public. Without it, a handler under `Security` could get a
-    second session, whose writes would commit without the key. Only the checks at startup use it.
+    FastAPI calls a dependency once for each set of scopes. Since 0.123, scopes count only if the dependency or one of
+    its own dependencies uses them. The cache key is not public, so this function mirrors it.
+
+    The startup checks need it, because a handler under `Security` could get a second session from `get_db`, whose
+    writes would commit without the key.
     """
     if not hasattr(dependant, "own_oauth_scopes"):
         return set(dependant.security_scopes or ())
@@ -182,7 +186,7 @@ def find_routes(routes: Sequence[Any]) -> Iterator[Route | FastAPI]:
 
 
 class _MiddlewareList(list[Middleware]):
-    """Keeps its first entry first. `add_middleware` would put every later one before it."""
+    """A middleware list that keeps oncekey's entry outermost, although `add_middleware` inserts at the front."""
 
     def insert(self, index: SupportsIndex, middleware: Middleware) -> None:
         super().insert(int(index) or 1, middleware)
@@ -191,9 +195,9 @@ class _MiddlewareList(list[Middleware]):
 def surround_middleware(app: FastAPI, outermost: Middleware, innermost: Middleware) -> None:
     """Adds middleware on both sides of the application's own, including any that it adds later.
 
-    `add_middleware` can only add on the outside of what is there. If a session's middleware came to be outside
-    oncekey's, a success whose commit then failed would be replayed. Wrapping `build_middleware_stack` instead would
-    make OpenTelemetry skip the application.
+    `add_middleware` is not enough, because middleware that is added later goes outside it. If middleware that commits a
+    session were outside oncekey's, oncekey would not see that commit fail, and would replay the success. Wrapping
+    `build_middleware_stack` is no alternative, because OpenTelemetry would then skip the application.
     """
     if app.middleware_stack is not None:
         raise ConfigurationError("call `init_app` before the application starts")
@@ -215,10 +219,11 @@ def has_middleware_after_response(app: FastAPI) -> bool:
 
 
 def find_error_middleware(app: FastAPI) -> ServerErrorMiddleware | None:
-    """Returns the middleware that answers an unhandled exception. Tracing may have put another around it.
+    """Returns the `ServerErrorMiddleware` that answers unhandled exceptions, or None if it cannot be found.
 
-    It is outside all other middleware, so its handler is the only place where the client's 500 can be recorded.
-    A handler that oncekey registered would be replaced by the application's own.
+    If tracing has added a second one, this returns the inner one. It is outside all of the application's middleware, so
+    oncekey must wrap its handler to see and record the client's 500. Registering an exception handler would not work,
+    because the application's own would replace it.
     """
     found = None
     layer: Any = app.middleware_stack
@@ -233,7 +238,7 @@ def find_error_middleware(app: FastAPI) -> ServerErrorMiddleware | None:
 
 @cache
 def check_assumptions() -> None:
-    """Raises `ConfigurationError` unless this module understands a small application."""
+    """Runs this module on a small sample application, and raises `ConfigurationError` if it misreads the routes."""
 
     def check_access(x_secret: Annotated[str, Header()]) -> None: ...
 

@@ -33,7 +33,7 @@ _UNANSWERED = "oncekey.unanswered"
 
 
 def install(app: FastAPI) -> RouteTable:
-    """Adds the middlewares and the documentation to an application, unless it has them."""
+    """Adds oncekey's two middlewares and its OpenAPI additions to `app`, unless it already has them."""
     routes: RouteTable | None = getattr(app.state, "oncekey_routes", None)
     if routes is not None:
         return routes
@@ -49,7 +49,7 @@ def install(app: FastAPI) -> RouteTable:
             _document(document, protected)
         return document
 
-    # This is how FastAPI's documentation says to extend the document.
+    # Replacing `app.openapi` is the documented way to extend FastAPI's OpenAPI document.
     app.openapi = openapi  # type: ignore[method-assign]
     return table
 
@@ -66,7 +66,7 @@ def _document(document: dict[str, Any], protected: ProtectedRoute) -> None:
 
 
 class InnerMiddleware:
-    """Gives each write a `RouteCall`."""
+    """Runs each request that writes through a `RouteCall`, inside all of the application's middleware."""
 
     def __init__(self, app: ASGIApp, routes: RouteTable) -> None:
         self.app = app
@@ -74,7 +74,9 @@ class InnerMiddleware:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if self._routes.app.dependency_overrides and any(route.is_turned_off() for route in self._routes.protected):
-            ensure_operation()  # A test has replaced the dependency that would provide it.
+            # A test has overridden oncekey's dependency. Provide a random operation, so that `current_operation` still
+            # works.
+            ensure_operation()
         state: RequestState | None = scope.get(_STATE)
         if state is None or scope.get("method", "GET") in SAFE_METHODS:
             await self.app(scope, receive, send)
@@ -84,7 +86,7 @@ class InnerMiddleware:
 
 
 class OuterMiddleware:
-    """Gives each write a `RequestState`, and starts and stops oncekey's background work."""
+    """Creates the `RequestState` of each request that writes, and starts and stops oncekey's background work."""
 
     def __init__(self, app: ASGIApp, routes: RouteTable) -> None:
         self.app = app
@@ -102,8 +104,9 @@ class OuterMiddleware:
         entered_apps = scope.get(_ENTERED_APPS, ())
         scope[_ENTERED_APPS] = (*entered_apps, self._routes.app)
         if enclosing is not None and enclosing.phase is not Phase.IN_ROUTE and self._routes.app not in entered_apps:
-            # This application is mounted in another one, whose outer middleware serves both. A request that enters
-            # an application a second time, as from a batch endpoint, is a request of its own.
+            # This application is mounted in another one, so reuse the state that the outer application has created.
+            # This does not apply to a request that enters the same application again, as from a batch endpoint. Such a
+            # request gets its own state below.
             await self.app(scope, receive, send)
             return
         if scope.get("method", "GET") in SAFE_METHODS:
@@ -135,7 +138,8 @@ class OuterMiddleware:
 
     async def _send_lifespan(self, send: Send, message: Message) -> None:
         if message["type"] == "lifespan.startup.complete":
-            # An error here fails the startup. One that came before the application's lifespan would be ignored.
+            # Check the routes here, at the end of startup, where an exception stops the server. If we raised before the
+            # application's lifespan had begun, the server would assume that lifespans are unsupported, and carry on.
             if not self._is_prepared:
                 self._prepare()
             routes = [route for route in _check_routes(self._routes) if not route.is_turned_off()]
@@ -167,7 +171,10 @@ def _check_routes(table: RouteTable) -> list[ProtectedRoute]:
 
 
 def _warn_of_mistakes(table: RouteTable, protected: list[ProtectedRoute]) -> None:
-    """`protected` includes the routes of mounted applications."""
+    """Logs warnings about routes that are probably set up wrongly.
+
+    `protected` includes those of mounted applications.
+    """
     for route in protected:
         route.warn_of_unused_session()
     unprotected = table.unprotected_writes()
@@ -190,7 +197,7 @@ def _warn_of_mistakes(table: RouteTable, protected: list[ProtectedRoute]) -> Non
 
 
 async def _answer_exception(handler: Any, request: Request, error: Exception) -> Any:
-    """Wraps the application's handler of unhandled exceptions, whose response no middleware sees."""
+    """Calls the application's handler for unhandled exceptions, and records its response, which no middleware sees."""
     state: RequestState | None = request.scope.pop(_UNANSWERED, None)
     try:
         if handler is None:

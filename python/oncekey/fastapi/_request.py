@@ -46,7 +46,10 @@ class RequestBody:
         return b"".join([message.get("body", b"") for message in self._messages]) if self._size <= limit else None
 
     def is_disconnected(self) -> bool:
-        """Watches for a disconnect from the first call until `stop_watching`. The body must have been read."""
+        """Returns whether the client has disconnected. Call it only after the whole body has been read.
+
+        The first call starts listening for the disconnect, and `stop_watching` ends that.
+        """
         message = self._next_message = self._next_message or asyncio.ensure_future(self._receive())
         return message.done() and message.exception() is None and message.result()["type"] == "http.disconnect"
 
@@ -63,7 +66,8 @@ class RequestBody:
         if message["type"] == "http.request":
             self._size += len(message.get("body", b""))
             self._is_complete = not message.get("more_body", False)
-            # Empty messages would otherwise take memory without counting toward the limit.
+            # Do not keep empty messages, except the last. They would take memory without counting toward the size
+            # limit.
             if message.get("body") or self._is_complete:
                 self._messages.append(message)
         return message

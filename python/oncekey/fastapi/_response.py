@@ -1,4 +1,4 @@
-"""Carries the handler's response to the client, and to its record."""
+"""Sends the handler's response to the client, and copies it for the record."""
 
 import asyncio
 from collections.abc import Awaitable
@@ -24,7 +24,7 @@ _LATE_SECONDS = 2
 
 
 class NotCommittedError(Exception):
-    """Ends a route whose writes were rolled back and whose client got another response, before its tasks run."""
+    """Stops a route whose commit failed, so that its background tasks do not run. The client already has a response."""
 
 
 async def send_response(response: Response, send: Send) -> None:
@@ -46,13 +46,13 @@ def _warn_of_late_record(route: str) -> None:
 
 
 class ResponseRelay:
-    """Takes the place of `send` for one response, and keeps a copy of it. `start` is its first message."""
+    """Wraps ASGI's `send` for one response, and copies the response for the record. `start` is its first message."""
 
     is_complete = False
     """Whether the body has come to its end."""
 
     has_commit_failed = False
-    """Whether the client got another response instead. `send` has then raised `NotCommittedError`."""
+    """Whether the commit failed and the client got a different response. `send` has then raised `NotCommittedError`."""
 
     def __init__(
         self, execution: Execution, start: Message, ending: Ending, *, stores_body: bool, is_generator: bool
@@ -68,18 +68,25 @@ class ResponseRelay:
         self._held: list[Message] | None = [] if execution.settings.has_transaction else None
 
     def stops_with_client(self) -> bool:
-        """Returns whether the work is done although the body is not, as with a file or an endless feed."""
+        """Returns whether the response may stop when its client disconnects, because its work is already done.
+
+        That is true of a file, and of a stream with `Oncekey-Outcome: completed`, such as an endless feed.
+        """
         headers = dict(self.response.headers)
         is_file = headers.get(b"accept-ranges") == b"bytes" and b"content-length" in headers
         return is_file or self._execution.declared_outcome(self.response) == "completed"
 
     def interrupt(self) -> None:
-        """Notes that the body may end before its work is done."""
+        """Marks the response as interrupted, unless its body is complete or its work is already done."""
         if not self.is_complete and not self.stops_with_client():
             self.ending = Ending.INTERRUPTED
 
     def may_raise_later(self) -> bool:
-        """If a generator of server-sent events fails, FastAPI ends the body as usual, and raises afterwards."""
+        """Returns whether the handler may have failed even though its body ended normally.
+
+        If a generator of server-sent events raises, FastAPI ends the body as usual, and raises the exception only
+        afterwards.
+        """
         media_type = dict(self.response.headers).get(b"content-type", b"")
         return self._is_generator and media_type.startswith(b"text/event-stream")
 
@@ -105,29 +112,39 @@ class ResponseRelay:
             self._warning = loop.call_later(_LATE_SECONDS, _warn_of_late_record, route, context=Context())
 
     def close(self) -> None:
-        """Called when the application has returned."""
-        self._producer = None  # Its context refers to this object, in a cycle that Granian hides from the collector.
+        """Cleans up after the application has returned."""
+        # Break a reference cycle: the task's context refers to this object. Under the Granian server, the garbage
+        # collector cannot free that cycle.
+        self._producer = None
         if self._warning is not None:
             self._warning.cancel()
 
     async def _record(self) -> None:
         """Finishes the execution now, instead of when the application returns."""
-        with anyio.CancelScope(shield=True):  # A disconnect cancels the task that sends a stream.
+        # Shield the write, because a disconnect cancels the task that sends a stream.
+        with anyio.CancelScope(shield=True):
             await self._execution.finish(self.response, self.ending)
 
     def _collect(self, message: Message) -> None:
         if self._producer is not None and self._producer.cancelled():
-            self.interrupt()  # At a shutdown, sse-starlette cancels its streams, and then ends them as usual.
+            # At shutdown, sse-starlette cancels a stream and then ends its body normally. Do not record that as
+            # complete.
+            self.interrupt()
         self.is_complete = not message.get("more_body", False)
         if message["type"] != "http.response.body":
-            self._copy = None  # The server sends a file by itself.
+            # With an ASGI extension such as `pathsend`, the server sends a file itself, so there is no body to copy.
+            self._copy = None
         if self._copy is not None:
             self._copy.add(message.get("body", b""))
             if self.is_complete:
                 self.response.body = self._copy.join()
 
     async def _send_after_commit(self, held: list[Message], message: Message, send: Send) -> None:
-        """Holds the response back until it can be recorded. A stream may take long, so its body is left out."""
+        """Holds the response's messages back, commits the transaction with the record, and then sends them.
+
+        It waits for the body only if its length is known and small. A stream is recorded without its body, because it
+        could keep the transaction open for a long time.
+        """
         held.append(message)
         if not self.is_complete and self._copy is not None and not self._copy.is_too_large and self._has_small_body():
             return
@@ -141,7 +158,7 @@ class ResponseRelay:
             await send(each)
 
     def _has_small_body(self) -> bool:
-        # Only a streamed response has no length, apart from one that cannot have a body.
+        # A response without `Content-Length` is a stream, unless its status (204 or 304) allows no body.
         default = b"0" if self.response.status in (204, 304) else b""
         length = dict(self.response.headers).get(b"content-length", default)
         return length.isdigit() and int(length) <= self._execution.settings.max_response_size

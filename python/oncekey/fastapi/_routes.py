@@ -1,4 +1,4 @@
-"""How each route is protected. All of it is worked out, and checked, at startup."""
+"""Finds out how each route is protected, and checks at startup that its setup is valid."""
 
 import inspect
 from collections.abc import Callable
@@ -24,10 +24,13 @@ from oncekey.fastapi._transaction import RouteTransaction
 
 
 class Protection:
-    """What an oncekey dependency asks for. `get_db` gives the session of a transactional route."""
+    """Holds the settings and the scope of one oncekey dependency.
+
+    `get_db` gives the session of a transactional route.
+    """
 
     is_fallback = False
-    """Whether it applies only to a route that has no other."""
+    """Whether `route_class` added this dependency, so that any other oncekey dependency on the route replaces it."""
 
     overridden: frozenset[str] = frozenset()
     """The names of the arguments that were passed to `with_options`, `resumable` or `transactional`."""
@@ -52,12 +55,15 @@ class Protection:
 
 
 class ProtectedRoute:
-    """A route that has an oncekey dependency. Creating it raises `ConfigurationError` if they do not fit together."""
+    """A route with an oncekey dependency.
+
+    The constructor raises `ConfigurationError` if the route is set up wrongly.
+    """
 
     def __init__(self, app: FastAPI, route: Route, protections: list[Protection]) -> None:
         self.route = route
         self.protections = protections
-        # If a router and its route both have one, the route's applies.
+        # Use the last explicit dependency, so that a route's own dependency replaces its router's.
         explicit = [protection for protection in protections if not protection.is_fallback]
         self.protection = (explicit or protections)[-1]
         self.database = self.protection.database
@@ -72,7 +78,7 @@ class ProtectedRoute:
         self._check(explicit[:-1])
 
     def is_turned_off(self) -> bool:
-        """Tests turn all routes off by overriding the `Idempotency` from which they come."""
+        """Returns whether a test has disabled this route, by overriding its `Idempotency` dependency."""
         root: object = self.protection.root
         return root in self._app.dependency_overrides
 
@@ -93,8 +99,8 @@ class ProtectedRoute:
     def errors_before(self, request: HTTPConnection) -> list[Any]:
         """Returns the validation errors of the dependencies that precede oncekey's.
 
-        FastAPI skips a dependency whose parameters are invalid, such as an access check without its header, and
-        goes on to the next. Nothing tells that one about it.
+        FastAPI skips a dependency whose parameters are invalid, such as an access check without its header, and still
+        calls the later ones. It does not tell them about the error, so oncekey validates those parameters again.
         """
         overrides = self._app.dependency_overrides
         parameters = self.route.parameters_before(self.protection, overrides) if overrides else self._parameters_before
@@ -107,7 +113,8 @@ class ProtectedRoute:
             if other.settings.mode not in (Mode.AT_MOST_ONCE, self.settings.mode):
                 modes = f"{other.settings.mode.value} and {self.settings.mode.value}"
                 raise ConfigurationError(f"{route.path} is both {modes}; keep one of them")
-        # Without its router's scope or `ttl`, for example, the route could leak a response or repeat an operation.
+        # A route's dependency must repeat the options that its router's has set. Without the router's scope, the route
+        # could leak a response. Without its `ttl`, for example, it could repeat an operation.
         lost = {name for outer in replaced for name in outer.overridden} - self.protection.overridden
         if lost and self.settings.enabled:
             raise ConfigurationError(
@@ -134,13 +141,20 @@ class ProtectedRoute:
             )
 
     def check_at_startup(self) -> None:
-        """Makes the check of `adapt` early, if the engine or the dependency shows that sessions are synchronous."""
+        """Refuses an `async def` handler on a transactional route whose engine or `get_db` is synchronous.
+
+        `adapt` checks the actual session on each request. This reports the same mistake at startup.
+        """
         get_db = self.protection.get_db
         if get_db is not None and (self.database.is_synchronous or inspect.isgeneratorfunction(get_db)):
             self._refuse_async_handler()
 
     def warn_of_unused_session(self) -> None:
-        """A plain function may return a session that the handler gets elsewhere, such as from middleware."""
+        """Warns if a transactional route's handler does not depend on `get_db`, so that its writes may be unprotected.
+
+        It warns only if `get_db` has `yield`. A plain function may return a session that the handler also gets in
+        another way, such as from middleware.
+        """
         get_db = self.protection.get_db
         if get_db is not None and is_generator(get_db) and not self.route.uses_of(get_db):
             logger.warning(
@@ -171,7 +185,8 @@ class ProtectedRoute:
         return connection
 
     def _refuse_async_handler(self) -> None:
-        # It would block the event loop while it waits for a lock, and the lock's holder needs the loop to commit.
+        # An `async def` handler with a synchronous session blocks the event loop while it waits for a row lock. The
+        # request that holds the lock needs the loop in order to commit, so the two would deadlock.
         if self._is_async:
             raise ConfigurationError(
                 f"{self.route.path} is transactional, and its session or the engine of `Idempotency` is synchronous; "
@@ -224,7 +239,7 @@ class RouteTable:
         return bool(self.load()) or any(RouteTable(app).has_protected_routes() for app in self.mounted_apps)
 
     def find_admission(self, scope: Scope) -> ProtectedRoute | None:
-        """Returns a route that needs admission, and that the router is likely to choose for a request."""
+        """Returns the route that a request will probably match, if that route needs `LoopStore.admit`."""
         for protected in self._with_admission:
             if scope["method"] in protected.route.methods and protected.route.matches(scope):
                 return protected
@@ -236,7 +251,7 @@ class RouteTable:
             return None
         for is_reloaded in (False, True):
             if is_reloaded:
-                self.load()  # The route was added after the application started.
+                self.load()  # The route is not in the table, so it was added after the application started.
             entries = self._entries.get(id(scope["route"]), ())
             for route, protected in entries:
                 if len(entries) == 1 or route.matches(scope):

@@ -1,7 +1,7 @@
 """Follows one request, and tells its `Execution` how the handler ended.
 
-In FastAPI, a response is not the end. A `yield` dependency or middleware may commit after it, or fail to. So the
-success of an at-most-once route is recorded only when the whole application has returned.
+In FastAPI, a `yield` dependency or middleware can still commit after the response is sent, and that commit can fail. So
+the success of an at-most-once route is recorded only when the whole application has returned.
 """
 
 import asyncio
@@ -35,7 +35,10 @@ class Phase(Enum):
 
 
 class RequestState(OperationContext):
-    """One request, as the server sees it. `receive` and `send` stand between the server and all middleware."""
+    """Tracks one request from its claim to its record.
+
+    Its `receive` and `send` sit between the server and all middleware.
+    """
 
     phase = Phase.BEFORE_HANDLER
     execution: Execution | None = None
@@ -52,7 +55,8 @@ class RequestState(OperationContext):
     def __init__(self, scope: Scope, receive: Receive) -> None:
         self._is_http_1 = scope.get("http_version", "1.1").startswith("1")
         self._receive = receive
-        self._receiving = asyncio.Lock()  # A server tells only one receiver of a disconnect.
+        # Lets one task at a time call `receive`, because a server reports a disconnect to only one of them.
+        self._receiving = asyncio.Lock()
 
     async def start(
         self,
@@ -83,7 +87,10 @@ class RequestState(OperationContext):
         return True
 
     def _is_repeated(self, earlier: Execution, execution: Execution, scope: object) -> bool:
-        """Returns whether middleware calls the route again after an error, which is still one execution."""
+        """Returns whether middleware is calling the same route again after an error.
+
+        The second call then runs under the claim of the first, instead of waiting for it as a duplicate.
+        """
         if earlier.state is not State.RUNNING or earlier.settings.has_transaction:
             return False
         has_failed = self._relay is None or self._relay.response.status >= 400
@@ -106,22 +113,23 @@ class RequestState(OperationContext):
         return self._relay is not None and self._relay.has_commit_failed
 
     def relay(self, message: Message, send: Send) -> Awaitable[None]:
-        """Takes the handler's response before middleware changes it."""
+        """Passes a message of the handler's response to the `ResponseRelay`, before any middleware can change it."""
         assert self.execution is not None
         if self._relay is None and message["type"] == "http.response.start":
-            error, self._error = self._error, None  # An exception that has become this response cannot undo it.
+            # Clear the error, because this response was made from it. Only an exception after the response can undo it.
+            error, self._error = self._error, None
             ending = Ending.RETURNED if error is None else Ending.RAISED
             is_invalid = isinstance(error, RequestValidationError)
             if is_invalid and precedes_handler(error):
                 ending = Ending.NOT_STARTED
-            # The response to an invalid request echoes it, with any password.
+            # Do not store the body of a validation error. It echoes the request, which may contain a password.
             self._relay = ResponseRelay(
                 self.execution, message, ending, stores_body=not is_invalid, is_generator=self._is_generator
             )
         return send(message) if self._relay is None else self._relay.send(message, send)
 
     async def send(self, send: Send, message: Message) -> None:
-        """Watches the response that the client gets."""
+        """Sends a message to the server, after all middleware, and notes the status that the client gets."""
         if message["type"] == "http.response.start":
             self._is_from_middleware = self.is_unanswered
             self._client_status = message["status"]
@@ -135,16 +143,22 @@ class RequestState(OperationContext):
             elif not self.has_commit_failed:
                 with suppress(NotCommittedError):
                     await self.relay(message, send)
-        except OSError:  # Since version 2.4 of ASGI's HTTP specification, this is how a disconnect shows.
+        # Since version 2.4 of ASGI's HTTP specification, `send` raises this if the client has disconnected.
+        except OSError:
             self._disconnected_at = self._disconnected_at or time.monotonic()
             if not self._hides_disconnect():
                 self._reveal_disconnect()
                 raise
 
     async def _send_unless_client_leaves(self, send: Send, message: Message) -> None:
-        """Over HTTP/2, Hypercorn waits forever for room on a closed connection. Nothing would be recorded."""
+        """Sends a message, but stops waiting if the client disconnects.
+
+        Over HTTP/2, Hypercorn's `send` can wait forever on a closed connection, and the outcome would never be
+        recorded.
+        """
         sending = asyncio.ensure_future(send(message))
-        watching = asyncio.ensure_future(self._next_message())  # The body has been read, so this is the disconnect.
+        # The request's body has been read, so the next message can only be the disconnect.
+        watching = asyncio.ensure_future(self._next_message())
         try:
             await asyncio.wait([sending, watching], return_when=asyncio.FIRST_COMPLETED)
             if sending.done() or self._disconnected_at is None:
@@ -154,7 +168,7 @@ class RequestState(OperationContext):
             watching.cancel()
 
     async def _next_message(self) -> Message | None:
-        """Returns None if the client has disconnected."""
+        """Returns the server's next message, or None if the client has disconnected."""
         async with self._receiving:
             if self._disconnected_at is None:
                 message = await self._receive()
@@ -164,7 +178,11 @@ class RequestState(OperationContext):
         return None
 
     async def receive(self) -> Message:
-        """Hides a disconnect until the response is complete. Starlette would stop a stream in mid-work."""
+        """Returns the next message, but delays a disconnect while the response is being recorded.
+
+        Starlette would otherwise stop a stream in the middle of its work. The delay ends when the response is complete,
+        or after `STREAM_GRACE_SECONDS`.
+        """
         message = await self._next_message()
         if message is not None:
             return message
@@ -177,7 +195,7 @@ class RequestState(OperationContext):
         return self._relay is not None and self._relay.is_complete and self._client_status is not None
 
     def _is_recording(self) -> bool:
-        """Returns whether a record waits for the application to return."""
+        """Returns whether the request holds a leased claim whose outcome has not been written yet."""
         execution = self.execution
         return execution is not None and execution.has_claim and not execution.settings.has_transaction
 
@@ -188,19 +206,25 @@ class RequestState(OperationContext):
 
     def _reveal_disconnect(self) -> None:
         if self._relay is not None:
-            self._relay.interrupt()  # A stream that sees the disconnect may end as if it were done.
+            # A stream that sees the disconnect may end normally with its work unfinished, so do not record it as
+            # complete.
+            self._relay.interrupt()
 
     async def finish(self, error: BaseException | None = None) -> None:
-        """Called when the application has returned, or has raised `error`."""
+        """Writes the outcome if it is still open. Call it when the application has returned, or has raised `error`."""
         execution = self.execution
         if self._relay is not None:
             self._relay.close()
         if execution is not None and execution.state is State.RUNNING:
             if execution.settings.has_transaction and self.phase is Phase.IN_ROUTE:
-                return  # Middleware has stopped waiting for the handler, which still ends its own transaction.
+                # Middleware has stopped waiting for the handler, as after a timeout. The handler is still running, and
+                # will end its own transaction.
+                return
             with anyio.CancelScope(shield=True):
                 await execution.finish(*self._find_ending(execution, error))
-        self._error = None  # Its traceback refers to this object, so only the garbage collector could free them.
+        # Break a reference cycle through the error's traceback, which would keep the request in memory until a garbage
+        # collection.
+        self._error = None
 
     def _find_ending(self, execution: Execution, error: BaseException | None) -> tuple[Response | None, Ending]:
         relay = self._relay
@@ -216,7 +240,9 @@ class RequestState(OperationContext):
         if self._error is not None and relay.may_raise_later():
             return response, Ending.INTERRUPTED
         if self._error is not None:
-            # It may be a background task's, which does no harm unless it has passed through code that commits.
+            # The route raised after its response, perhaps in a background task. That puts the outcome in doubt only if
+            # a `yield` dependency or middleware may have rolled back because of the exception.
             return response, Ending.FAILED_LATER if self._may_commit_late else relay.ending
-        # The route has not raised `error`, so middleware has, perhaps in its commit.
+        # If there is an `error` here, it came from middleware and not from the route. That middleware's commit may have
+        # failed.
         return response, relay.ending if error is None else Ending.FAILED_LATER

@@ -10,7 +10,9 @@ from oncekey._store.base import Store
 
 
 class RouteTransaction(TransactionalExecution):
-    """Rolls back after a returned error, because without oncekey the handler would not have reached its commit.
+    """A transactional execution that also rolls back when the handler returns an error.
+
+    Without oncekey, a FastAPI handler that returns an error early would not have reached its commit either.
 
     `warned_routes` has the method and the path of each route that has logged the warning about such a rollback.
     """
@@ -26,8 +28,8 @@ class RouteTransaction(TransactionalExecution):
     def check_repeated_call(self, db: object) -> None:
         """Refuses a second call of the route, unless its session `db` still has oncekey's transaction.
 
-        A route class can call the route again after an exception. oncekey would then record the second call's
-        response together with the first call's writes.
+        A route class can call the route again after an exception. Without this check, oncekey would record the second
+        call's response together with the first call's writes.
         """
         if db is not self._connection.native or not self._is_open:
             # Storing the error fails the request even if the route class catches it.
@@ -38,7 +40,7 @@ class RouteTransaction(TransactionalExecution):
             raise self._connection.usage_error
 
     async def _prepare_rollback(self, status: int) -> None:
-        # The rollback expires a session's objects, but the response's background tasks may still read them.
+        # Keep the loaded objects readable. The rollback expires them, and background tasks may still read them.
         self._connection.keep_loaded_objects()
         route = (self.request.method, self.route)
         if route not in self._warned_routes:
@@ -46,7 +48,9 @@ class RouteTransaction(TransactionalExecution):
 
     async def _warn_of_lost_writes(self, route: tuple[str, str], status: int) -> None:
         has_writes = False
-        with suppress(Exception):  # The query fails in an aborted transaction, whose writes no header could keep.
+        # The query fails if the transaction is aborted. Do not warn then, because the header could not have kept its
+        # writes.
+        with suppress(Exception):
             has_writes = await self.store.run_on(self._connection, self._connection.has_writes(self.settings.schema))
         # Check again, because another request may have logged the warning during the query.
         if has_writes and route not in self._warned_routes:
