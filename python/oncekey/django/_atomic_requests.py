@@ -2,7 +2,8 @@
 
     BEGIN, claim │ SAVEPOINT, the view, RELEASE or ROLLBACK TO │ complete, COMMIT
 
-oncekey begins first, so Django's own block becomes a savepoint. The writes commit exactly if Django releases it.
+oncekey begins the transaction first, so the atomic block that Django puts around the view becomes a savepoint. The
+view's writes commit if Django releases that savepoint, which is when it would have committed without oncekey.
 """
 
 import re
@@ -23,30 +24,41 @@ from oncekey._store.functions import Found
 
 _ACTIVE_TRANSACTION = "25001"
 
-# Django's own statements. The application's wrappers may have put comments around them.
+# Matches the savepoint statements that Django sends. It is not anchored, because the application's execute wrappers may
+# have put SQL comments around them.
 _SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d+")')
 
 _QUERY = re.compile(r"[\s(]*SELECT\b", re.IGNORECASE)
 
 
 class _Savepoint(Enum):
+    """The state of the savepoint that `ATOMIC_REQUESTS` puts around the view."""
+
     AWAITED = auto()
     OPEN = auto()
     RELEASED = auto()
     ROLLED_BACK = auto()
-    ABORTED = auto()  # It was rolled back after a database error. A view that caught the error may not know that.
-    RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
+    # Rolled back after a database error. If the view caught that error, it may not know that its writes are lost.
+    ABORTED = auto()
+    # A deadlock or a serialization failure ended the transaction. A new one is open, and has no claim yet.
+    RETRYING = auto()
 
 
 class AtomicRequestExecution(TransactionalExecution):
+    """Wraps a view's `ATOMIC_REQUESTS` block in oncekey's transaction, and watches its SQL to learn how it ended."""
+
     _connection: DjangoConnection
     _savepoint = _Savepoint.AWAITED
     _savepoint_name = ""
-    _has_statement_failed = False  # The latest one. The driver can refuse it without asking PostgreSQL.
+    # Whether the latest statement raised. PostgreSQL's status does not show this if the driver itself refused it.
+    _has_statement_failed = False
     _has_rendering_failed = False
+    # Whether the view returned a status below 400 although a database error undid its writes.
     _is_false_success = False
-    _may_have_written_elsewhere = False  # To another database, whose locks are gone by the time of the response.
-    _earlier_hooks = 0  # The `on_commit` hooks of an enclosing transaction.
+    # Whether the view sent anything but a SELECT to another database. `has_writes` cannot check that later, because the
+    # locks there are gone by the time of the response.
+    _may_have_written_elsewhere = False
+    _earlier_hooks = 0  # How many `on_commit` hooks were registered before the view ran.
     _watch: ExitStack | None = None
 
     async def _begin_and_claim(self) -> Found | None:
@@ -55,7 +67,8 @@ class AtomicRequestExecution(TransactionalExecution):
         found = await super()._begin_and_claim()
         if found is None:
             self._earlier_hooks = len(self._connection.native.run_on_commit)
-            # Django forgets `set_rollback` when the view returns, so only its statements tell what it decided.
+            # Watch the SQL statements, to see whether Django releases the view's savepoint or rolls it back. We cannot
+            # ask afterwards, because Django clears the `set_rollback` flag when the view's block exits.
             self._watch = ExitStack()
             for database in connections.all():
                 wrapper = self._execute if database is self._connection.native else self._execute_elsewhere
@@ -67,6 +80,7 @@ class AtomicRequestExecution(TransactionalExecution):
         return execute(sql, *arguments)
 
     def _execute(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
+        """Runs one of Django's statements, and tracks the view's savepoint, which is the first one that Django sets."""
         statement = _SAVEPOINT_STATEMENT.search(sql) if isinstance(sql, str) and "SAVEPOINT" in sql else None
         if statement is not None:
             verb, name = statement.groups()
@@ -75,7 +89,8 @@ class AtomicRequestExecution(TransactionalExecution):
             elif self._savepoint is _Savepoint.OPEN and name == self._savepoint_name:
                 if verb == "RELEASE ":
                     return self._release(execute, sql, *arguments)
-                # The ORM asks for this rollback after any error, even one that the view has caught.
+                # Django is rolling the view back. Note whether a database error is the reason: the ORM marks the block
+                # for rollback after any such error, even if the view caught it and returned a success.
                 has_failed = self._has_statement_failed or self._connection.is_aborted()
                 self._savepoint = _Savepoint.ABORTED if has_failed else _Savepoint.ROLLED_BACK
         self._has_statement_failed = False
@@ -93,34 +108,44 @@ class AtomicRequestExecution(TransactionalExecution):
 
     def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
         if self._connection.is_aborted():
-            # The view has caught a database error. Django's COMMIT would roll back silently, and so does this.
+            # The view caught a database error, so RELEASE would fail. Roll back to the savepoint instead, without an
+            # error. That matches plain Django, whose COMMIT would roll back silently.
             self._savepoint = _Savepoint.ABORTED
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
         execute(sql, *arguments)
-        # Django would have committed by now, so a template whose query fails must not undo the view's writes.
+        # Set a new savepoint after the view's writes. If a template's query fails, `_recover` rolls back only to here.
+        # Without oncekey, the view's writes would be committed by now, so rendering must not undo them.
         result = execute("SAVEPOINT oncekey_view", *arguments)
         self._savepoint = _Savepoint.RELEASED
         return result
 
     async def prepare_rendering(self) -> None:
-        """If nothing of the view will commit, its template runs outside a transaction, as it does without oncekey."""
+        """Ends the transaction if the view was rolled back.
+
+        The view's template then runs in autocommit mode, as it would without oncekey.
+        """
         if self._savepoint in (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED):
             await self.roll_back()
 
     async def roll_back(self, error: BaseException | None = None) -> None:
-        """An exception after the view has returned, such as a template's, leaves the view's writes alone."""
+        """Rolls back, unless `error` was raised after the view had returned, as by a template.
+
+        In that case the view's writes are kept, because plain Django would already have committed them.
+        """
         if error is not None and self._savepoint is _Savepoint.RELEASED:
             self._has_rendering_failed = True
             self._recover()
             return
         await super().roll_back(error)
         if error is not None and self._watch is not None and sqlstate(error).startswith("40"):
-            # Middleware may answer such an error by calling the view again. Those writes need a record too.
+            # After a deadlock or a serialization failure, middleware may call the view again. Begin a new transaction,
+            # so that the second call's writes also commit together with a record.
             await self._connection.begin(nested=self._connection.has_outer_transaction)
             self._is_open = True
             self._savepoint = _Savepoint.RETRYING
 
     def _recover(self) -> None:
+        """Makes the transaction usable again if rendering has broken it, by undoing only what followed the view."""
         native = self._connection.native
         has_failed = self._is_open and (self._connection.is_aborted() or native.get_rollback())
         if has_failed and self._savepoint is _Savepoint.RELEASED:
@@ -148,7 +173,11 @@ class AtomicRequestExecution(TransactionalExecution):
         return await super()._settle(response, ending)
 
     def _own_headers(self) -> Headers:
-        """Clients take a 2xx for a success only if it has the operation's ID."""
+        """Omits oncekey's headers from a success whose writes were lost.
+
+        oncekey's client recipes accept a 2xx as a success only if it has `Oncekey-Operation-Id`, so they do not trust
+        this one.
+        """
         return [] if self._is_false_success else super()._own_headers()
 
     def _find_ending(self, status: int, apparent: Ending) -> Ending:
@@ -165,11 +194,15 @@ class AtomicRequestExecution(TransactionalExecution):
                 return Ending.ABORTED
             case _Savepoint.RETRYING:
                 return Ending.CONFLICTED
-        # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
+        # We did not see the savepoint end, so go by whether the view returned or raised. Committing is safe in this
+        # case, because it keeps only the writes that Django has not undone.
         return apparent
 
     def _has_only_read(self) -> bool:
-        """Returns whether the view has written nothing and has no `on_commit` hooks. In doubt, it returns False."""
+        """Returns whether the view has written nothing and has added no `on_commit` hook.
+
+        If in doubt, returns False.
+        """
         native = self._connection.native
         if self._may_have_written_elsewhere or len(native.run_on_commit) > self._earlier_hooks:
             return False
@@ -188,7 +221,7 @@ class AtomicRequestExecution(TransactionalExecution):
         return await super()._commit(response_to_store)
 
     def _check(self, declared: Outcome | None) -> None:
-        """No header may keep the writes from committing."""
+        """Accepts any `Oncekey-Outcome`. Raising here would roll back writes that `ATOMIC_REQUESTS` would commit."""
 
     def _report_invalid_header(self, error: ValueError) -> None:
         logger.warning("ignoring a response header of %s: %s", self.route, error)

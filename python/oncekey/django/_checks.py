@@ -96,7 +96,7 @@ def check_deployment(**_: object) -> list[checks.CheckMessage]:
         if configuration().settings.enabled:
             return []
     except ConfigurationError:
-        return []  # The other check reports it.
+        return []  # `check_configuration` reports this error.
     message = 'ONCEKEY["ENABLED"] is False, so a retried request executes again.'
     return [checks.Warning(message, hint="Use that setting only for development and tests.", id="oncekey.W003")]
 
@@ -104,7 +104,7 @@ def check_deployment(**_: object) -> list[checks.CheckMessage]:
 def _models_written_elsewhere(alias: str) -> list[str]:
     labels = []
     for model in apps.get_models():
-        with suppress(Exception):  # A router may need a request or an instance.
+        with suppress(Exception):  # Skip a model whose router fails without a request or an instance.
             if router.db_for_write(model) != alias:
                 labels.append(model._meta.label)  # noqa: SLF001, because Django documents it
     return labels

@@ -1,4 +1,4 @@
-"""oncekey's own statements in Django."""
+"""Chooses the connection for oncekey's own statements in Django, and starts its background work."""
 
 import atexit
 import math
@@ -27,26 +27,34 @@ from oncekey._store.functions import Functions
 from oncekey._store.install import install_schema
 from oncekey.django._settings import Configuration, configuration
 
-# By then, a server that preloads the application has forked its workers.
+# A process that gets no requests starts its background work after this delay. The delay lets a server that preloads the
+# application fork its workers before oncekey starts any long-lived threads.
 _IDLE_START_SECONDS = 10
 
 _creation_lock = threading.Lock()
 
 
 def is_under_test() -> bool:
-    """Returns whether `setup_test_environment` is in effect. The in-memory mail backend alone also has an outbox."""
+    """Returns whether Django's `setup_test_environment` is in effect.
+
+    `mail.outbox` alone does not prove that, because the in-memory mail backend creates it outside tests too.
+    """
     return hasattr(mail, "outbox") and "testserver" in django_settings.ALLOWED_HOSTS
 
 
 def start_serving() -> None:
-    """Logs an error if the database is unusable, and has a process report unknown outcomes even without requests."""
+    """Checks the database at startup, and logs an error if it is unusable.
+
+    It also schedules the background work, so that a process reports unknown outcomes even if it gets no requests.
+    """
     if not is_under_test():
         _start_serving(configuration(), os.getpid())
 
 
 @cache
 def _start_serving(config: Configuration, _pid: int) -> None:
-    # The caller may be in an event loop, where Django refuses queries. It may also fork next, so nothing is kept.
+    # Run the check in a temporary thread, because the caller may be in an event loop, where Django refuses queries. The
+    # check keeps no connection open, because the server may fork next.
     with ThreadPoolExecutor(1) as thread:
         thread.submit(_check, config)
     timer = threading.Timer(_IDLE_START_SECONDS, get_store, kwargs={"is_in_test_case": False})
@@ -65,10 +73,11 @@ def _check(config: Configuration) -> None:
 def install_if_needed(*, using: str, **_: object) -> None:
     """Installs or upgrades the schema at the start of each `migrate`, unless this release can use it as it is.
 
-    A migration would run only once. Django would skip it in a database that was restored without oncekey's schema.
+    This is a `pre_migrate` receiver instead of a migration, because Django runs a migration only once. It would not run
+    again in a database that was restored without oncekey's schema.
     """
     config, wrapper = configuration(), connections[using]
-    # On any other database than PostgreSQL, oncekey can only run disabled. A system check says so.
+    # Install only on PostgreSQL. On other databases oncekey must be disabled, which a system check enforces.
     if using == config.alias and wrapper.vendor == "postgresql":
         try:
             with atomic(using=using):  # If the check fails, this keeps an enclosing transaction usable.
@@ -78,7 +87,10 @@ def install_if_needed(*, using: str, **_: object) -> None:
 
 
 def clear_test_records(*, using: str, **_: object) -> None:
-    """Django sends `post_migrate` when it has set up or flushed a test database. It flushes only its own tables."""
+    """Deletes oncekey's records from a test database, so that keys do not carry over between tests.
+
+    Django sends `post_migrate` after it has set up or flushed a test database, and its flush skips oncekey's tables.
+    """
     if not is_under_test():
         return
     config = configuration()
@@ -92,12 +104,16 @@ def clear_test_records(*, using: str, **_: object) -> None:
 
 def get_store(*, is_in_test_case: bool) -> Store:
     with _creation_lock:
-        # A worker that was forked needs threads of its own.
+        # The PID is part of the cache key, so a forked worker creates its own store and threads.
         return _create_store(TestCaseStore if is_in_test_case else DjangoStore, configuration(), os.getpid())
 
 
 def note_request(sender: type) -> None:
-    """Any request starts the sweeps and the gauges, unless a test sends it from inside a transaction."""
+    """Starts the background work at the start of any request, protected or not.
+
+    If a test sends the request from inside a transaction, it starts nothing, and marks the open atomic blocks as the
+    test's.
+    """
     is_from_test = getattr(sender, "__module__", "") == "django.test.client"
     if is_from_test and connections[configuration().alias].in_atomic_block:
         note_outer_blocks(connections[configuration().alias])
@@ -118,11 +134,14 @@ def _create_store(cls: type["DjangoStore"], config: Configuration, _pid: int) ->
 
 
 class DjangoStore(Store):
-    """Uses the request's connection, and never closes or replaces it. It may have a role or a tenant.
+    """Runs oncekey's statements on the request's connection if that is free, and otherwise on oncekey's own.
 
-    Under `ATOMIC_REQUESTS`, the view's transaction is open by the time the caller is known. The view relies on
-    what authentication has read, locked or set in it, so the claim goes through one of oncekey's own connections.
-    So does that of a request that has not connected, which would keep a new connection until its end.
+    It never closes or replaces a connection that the request has opened, because the application may have set a role or
+    a tenant on it.
+
+    The request's connection is not free inside a transaction, as under `ATOMIC_REQUESTS`. A leased claim must commit,
+    and that would end a transaction in which authentication may have read, locked or set something that the view relies
+    on. Without a pool, an unopened connection is not used either, because it would stay open until the request ends.
     """
 
     _exiting_thread: threading.Thread | None = None
@@ -144,7 +163,7 @@ class DjangoStore(Store):
         run_sync(self.shut_down())
 
     def close(self) -> None:
-        """Ends a store that was never started."""
+        """Releases the threads and connections of a store whose background work was never started."""
         self._threads.shutdown(wait=False)
         run_sync(self._pool.close_idle(0))
 
@@ -154,22 +173,25 @@ class DjangoStore(Store):
     async def _connect(self) -> Connection:
         timeout = self.settings.store_timeout
         wrapper: Any = connections[self._config.claim_alias].copy()
-        # Requests may hold all connections of Django's pool while they wait for this one.
+        # Bypass Django's pool. Requests may hold all of its connections while they wait for this one, which would
+        # deadlock.
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
-        # The watchdog cannot cut a connection that is still being made.
+        # Limit the time to connect, because the watchdog can only cut a connection that is already established.
         wrapper.settings_dict["OPTIONS"].setdefault("connect_timeout", math.ceil(2 * timeout.total_seconds()))
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
         try:
             wrapper.ensure_connection()
         finally:
-            # Receivers of `connection_created`, as in django.contrib.postgres, open this thread's usual connection.
+            # Close any other connection that this thread has opened. Receivers of `connection_created`, such as that of
+            # django.contrib.postgres, open the thread's default connection, and nothing else would close it.
             connections.close_all()
         return _TimedConnection(wrapper, timeout)
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         if threading.current_thread() is self._exiting_thread:
-            return await self._watchdog.run(self._pool, work)  # Python has already closed the pool of threads.
+            # Run in this thread, because the process is exiting and Python has shut the thread pool down.
+            return await self._watchdog.run(self._pool, work)
         if op != "check" and threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             is_available = connection.native.connection is not None or pool_of(connection.native) is not None
@@ -195,7 +217,10 @@ class DjangoStore(Store):
 
 
 class _TimedConnection(DjangoConnection):
-    """Limits how long a statement waits for a lock. A statement cannot set its own `statement_timeout`."""
+    """A connection whose statements wait for a lock for at most `timeout`.
+
+    It uses `lock_timeout`, because a statement cannot set `statement_timeout` for itself.
+    """
 
     def __init__(self, native: Any, timeout: timedelta) -> None:
         super().__init__(native)
@@ -207,8 +232,10 @@ class _TimedConnection(DjangoConnection):
 
 @lru_cache(maxsize=1024)
 def _with_lock_timeout(statement: str, timeout: timedelta) -> str:
+    """Returns `statement` with a WHERE clause that sets `lock_timeout`, which saves a separate round trip."""
     setting = f"set_config('lock_timeout', '{int(timeout.total_seconds() * 1000)}', true)"
-    # A condition runs before the select list. Only a subquery, which costs more, also runs before FROM.
+    # The timeout must be set before oncekey's function runs. A plain condition is evaluated before the select list, but
+    # after a function in FROM. A subquery runs before both, but costs more, so use it only if needed.
     condition = f"(SELECT {setting})" if " FROM " in statement else setting
     return f"{statement} WHERE {condition} IS NOT NULL"
 

@@ -27,7 +27,10 @@ _variable_name = cache(HttpHeaders.to_wsgi_name)
 
 
 class _Input:
-    """Notes whether `wsgi.input` ends early. WSGI servers and Django pass such a body on as if it were complete."""
+    """Wraps `wsgi.input`, to detect a body that ends before its `Content-Length`.
+
+    WSGI servers and Django pass such a body on as if it were complete.
+    """
 
     def __init__(self, stream: Any, length: int) -> None:
         self.is_truncated = False
@@ -53,7 +56,10 @@ class _Input:
 
 
 def watch_input(environ: dict[str, Any]) -> None:
-    """Call it before Django creates the request, which other middleware may read first."""
+    """Wraps the request's input, to detect a truncated body.
+
+    Call it before Django creates the `HttpRequest`, because other middleware may read the body before oncekey's runs.
+    """
     length = _content_length(environ)
     if length > 0:
         environ["wsgi.input"] = environ[_INPUT] = _Input(environ["wsgi.input"], length)
@@ -65,8 +71,12 @@ def route_of(request: HttpRequest) -> str:
 
 
 def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> Request:
-    """`parsed` is the request that the view gets, which may be REST Framework's."""
-    # `request.headers` is cached, so reading it would hide later changes to `META` from the view.
+    """Converts Django's request to oncekey's. The body is read only if the request may have a key.
+
+    `parsed` is the request object that the view gets, which may be REST Framework's.
+    """
+    # Read the headers from `META`. Django caches `request.headers` on first use, so using it here would hide later
+    # changes to `META` from the view.
     lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
     headers = [(name, _to_bytes(value)) for name, value in lines if name is not None and value is not None]
     query = request.META.get("QUERY_STRING", "")
@@ -78,7 +88,10 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
 
 
 def _to_bytes(value: object) -> bytes:
-    """Django's test client passes any object on as a header's value, such as a UUID."""
+    """Converts a header's value to bytes.
+
+    It can be any object, such as a UUID, if it comes from Django's test client.
+    """
     return value if isinstance(value, bytes) else str(value).encode("latin-1", "replace")
 
 
@@ -93,7 +106,10 @@ def has_key_header(request: HttpRequest, settings: Settings) -> bool:
 
 
 def keep_body(request: HttpRequest, limit: int) -> bool:
-    """Reads a body into memory, because a parser would consume it. Returns False unless it is known to be small."""
+    """Has Django cache the request's body, so that oncekey can still read it after a parser has consumed the stream.
+
+    Returns False, without caching it, if the body is empty, is too large or has no `Content-Length`.
+    """
     if not 0 < _content_length(request.META) <= limit:
         return False
     try:
@@ -107,12 +123,17 @@ def keep_body(request: HttpRequest, limit: int) -> bool:
 def _load_body(request: HttpRequest) -> bytes:
     body: bytes = request.body
     if body and "wsgi.input" in request.META:
-        request.META["wsgi.input"] = BytesIO(body)  # A view may pass the request to another WSGI application.
+        # Refill the stream that we consumed, because a view may pass the request on to another WSGI application.
+        request.META["wsgi.input"] = BytesIO(body)
     return body
 
 
 def _load_chunked_body(variables: dict[str, Any], limit: int) -> bytes:
-    """Under WSGI, Django takes a chunked body for empty. A view can still read it from `wsgi.input`."""
+    """Reads a chunked body directly from `wsgi.input`, and puts a copy back for the view.
+
+    Under WSGI, Django treats such a body as empty. A view can still read it from `wsgi.input`, so it must be part of
+    the fingerprint.
+    """
     if not variables.get("wsgi.input_terminated") or "HTTP_TRANSFER_ENCODING" not in variables:
         return b""
     try:
@@ -130,7 +151,7 @@ def _content_length(variables: dict[str, Any]) -> int:
 
 
 def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
-    """Returns None if the body is too large."""
+    """Returns the body to fingerprint, or None if it exceeds `limit` or cannot be recovered."""
     length = _content_length(request.META)
     if length > limit:
         return None
@@ -138,7 +159,8 @@ def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
     try:
         body = _load_body(request) or _load_chunked_body(request.META, limit)
     except (RequestDataTooBig, RawPostDataException):
-        # Django does not keep the bytes of a large upload, or of a body that has been parsed.
+        # Rebuild the body from its parsed form. Django does not keep the raw bytes of a large upload, or of a body that
+        # has already been parsed.
         body = _encode_again(request, parsed) if length else None
     return body if body is not None and len(body) <= limit else None
 
@@ -150,7 +172,7 @@ def _encode_again(request: HttpRequest, parsed: Any) -> bytes | None:
             return None
         return json.dumps(parsed.data, default=str).encode()
     if request.method != "POST" and not is_rest_framework:
-        return None  # Django parses no other form.
+        return None  # Django parses a multipart form only for POST, so there is nothing to rebuild it from.
     parts = []
     for name, values in parsed.POST.lists():
         parts += [(f'name="{name}"', value.encode()) for value in values]
@@ -173,14 +195,18 @@ def to_response(response: HttpResponseBase, settings: Settings) -> Response:
 
 
 def is_login_redirect(request: HttpRequest, response: HttpResponseBase) -> bool:
-    """Recognizes the refusal of `login_required`. A sign-up's redirect to the login page has no way back to itself."""
+    """Returns whether `response` is the redirect with which `login_required` refuses a request.
+
+    Such a redirect leads to the login page, and has the request's own URL in its query, as in `?next=`. That tells it
+    apart from a successful view, such as a sign-up, that also redirects to the login page.
+    """
     if response.status_code != 302:
         return False
     location = urlsplit(response.get("Location", ""))
     if not {request.get_full_path(), request.build_absolute_uri()} & {*QueryDict(location.query).values()}:
         return False
     view = request.resolver_match.func if request.resolver_match else None
-    # Django's access decorators show their `login_url` since 5.1.
+    # Accept the view's own `login_url` as well as `LOGIN_URL`. Django's access decorators expose it since 5.1.
     own_urls = [getattr(owner, "login_url", None) for owner in (view, getattr(view, "view_class", None))]
     for login_url in filter(None, [django_settings.LOGIN_URL, *own_urls]):
         with suppress(NoReverseMatch):
@@ -204,6 +230,7 @@ def from_response(reply: Response) -> HttpResponse:
     update_headers(response, [(b"content-type", b"")], reply.headers)
     for name, value in reply.headers:
         if name == b"set-cookie":
-            with suppress(CookieError):  # An operator may have mistyped it in a resolution.
+            # Skip an invalid cookie, which an operator may have typed when resolving the operation.
+            with suppress(CookieError):
                 response.cookies.update(SimpleCookie(value.decode("latin-1")))
     return response

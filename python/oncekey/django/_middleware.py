@@ -85,7 +85,9 @@ class IdempotencyMiddleware:
             try:
                 return await asyncio.shield(task)
             except asyncio.CancelledError:
-                # Django cancels a request whose client has disconnected, but an operation must finish.
+                # Django cancels the request when its client disconnects. Cancel the view too, unless it has begun to
+                # claim a key or has oncekey's transaction. Such a view must finish, or its outcome would not be
+                # recorded.
                 if state.note_disconnect():
                     task.cancel()
                 await asyncio.wait([task])
@@ -107,7 +109,7 @@ class IdempotencyMiddleware:
             _forget_state(request)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: object) -> HttpResponse | None:
-        """Protects a path of `ONCEKEY["PATHS"]`, unless its view has a decorator or a mixin that will."""
+        """Claims the key for a path in `ONCEKEY["PATHS"]`, unless the view's own decorator or mixin will."""
         state: RequestState | None = getattr(request, STATE, None)
         if state is None:
             return None
@@ -122,12 +124,14 @@ class IdempotencyMiddleware:
             return None
         message = _messages.to_request(request, config.settings)
         has_key = message.may_have_key(config.settings)
-        # The scope does not matter for a request that needs no key, or that is too large. It may be in the body.
+        # Skip the scope function if the request has no key and needs none. Also skip it if the body is too large: that
+        # request is refused anyway, and the function might read the body.
         if message.body is None or (not has_key and not config.settings.requires_key(method)):
             return state.start(config.settings, None)
         scope = _find_scope(request, view)
         if encode_scope(scope) is None:
-            # The view knows how to refuse a caller who is not signed in, and some views need no caller.
+            # There is no caller, so let the view run unprotected. It can refuse an anonymous caller in its own way, and
+            # some views need no caller.
             if has_key:
                 state.unprotected_reason = _NO_CALLER
             ensure_operation()
@@ -159,26 +163,34 @@ class IdempotencyMiddleware:
             _metrics.requests.labels(route, "no_scope").inc()
         if route not in self._reported_routes and configuration().settings.enabled:
             self._reported_routes.add(route)
-            # The path is listed and so looks protected. This is an error, so that error trackers report it.
+            # Log an error, which error trackers report, if the path is in `PATHS` and so looks protected. For a path
+            # that is not listed, log only a warning.
             level = logging.ERROR if unprotected_reason in (_NO_CALLER, _BYPASSED) else logging.WARNING
             message = '%s ran unprotected, because %s. If it needs no protection, add it to ONCEKEY["EXEMPT_PATHS"].'
             logger.log(level, message, route, unprotected_reason)
 
 
 def _find_scope(request: HttpRequest, view: Callable[..., Any]) -> object:
-    """Authenticates in a transaction if the view may do so, because a router may otherwise choose a lagging replica."""
+    """Calls `ONCEKEY["SCOPE"]`, and returns the request's scope.
+
+    The call runs in a transaction if the project has database routers or the view has `ATOMIC_REQUESTS`. Outside a
+    transaction, a router may send the authentication query to a lagging replica, and not find the caller.
+    """
     config = configuration()
     assert config.scope is not None
     with returning_to_pool(connections[config.alias]), ExitStack() as blocks:
         if django_settings.DATABASE_ROUTERS or is_atomic_request(view):
             atomic_aliases = [alias for alias, options in connections.settings.items() if options["ATOMIC_REQUESTS"]]
             for alias in dict.fromkeys([config.alias, *atomic_aliases]):
-                with suppress(OperationalError):  # The scope may need no database. The claim then reports the outage.
+                # Go on if the database is down, because the scope function may not need it. The claim then reports the
+                # outage.
+                with suppress(OperationalError):
                     blocks.enter_context(transaction.atomic(using=alias))
         try:
             return config.scope(request)
         except Skipped:
-            blocks.close()  # Authentication may have counted the failure.
+            # Commit instead of rolling back, because authentication may have counted the failed attempt.
+            blocks.close()
             raise
         except (AttributeError, TransactionManagementError) as error:
             error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, decorate the view or write your own.')
@@ -198,12 +210,18 @@ def _on_request_started(sender: type, environ: dict[str, Any] | None = None, **_
 
 
 def _forget_state(request: HttpRequest) -> None:
-    """They refer to each other, so only the garbage collector could free the request's body and its response."""
+    """Breaks the reference cycle between a request and its state.
+
+    Otherwise the request's body and its response would stay in memory until the garbage collector runs.
+    """
     setattr(request, STATE, None)
 
 
 def _task_context() -> Context:
-    """The view must share its context variables, such as the active language, with the middleware around it."""
+    """Returns the context for the view's task: the current task's own context, or a copy on Python 3.11.
+
+    Middleware around the view must see the context variables that the view sets, such as the active language.
+    """
     task = asyncio.current_task()
     if sys.version_info >= (3, 12) and task is not None:
         return task.get_context()
@@ -211,7 +229,7 @@ def _task_context() -> Context:
 
 
 def _adopt_variables(context: Context) -> None:
-    """Python 3.11 can only give the view a copy of the context."""
+    """Copies the context variables that the view has set back to the caller, on Python 3.11, where it ran in a copy."""
     if sys.version_info < (3, 12):
         for variable, value in context.items():
             variable.set(value)

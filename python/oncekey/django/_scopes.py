@@ -24,8 +24,9 @@ from oncekey.django._visitors import visitor_id
 def authenticated_user(request: Any) -> Scope | None:
     """Returns the ID of the signed-in user, or None. With django-tenants, it returns `(schema, ID)`.
 
-    For a REST Framework view that `ONCEKEY["PATHS"]` protects, it runs the view's authentication classes, so a
-    revoked token gets no replay. If they refuse the request, that is its answer. Otherwise the view runs them again.
+    For a REST Framework view that `ONCEKEY["PATHS"]` protects, it runs the view's authentication classes, so a revoked
+    token gets no replay. If those classes refuse the request, the client gets the view's usual error. If they accept
+    it, they run a second time in the view.
     """
     user = _rest_framework_user(request) if _is_before_rest_framework(request) else getattr(request, "user", None)
     if user is None or not user.is_authenticated:
@@ -33,7 +34,8 @@ def authenticated_user(request: Any) -> Scope | None:
     user_id: ScopePart = user.pk if hasattr(user, "pk") else user.id
     parts = [user_id]
     if not apps.is_installed("django.contrib.auth") or not isinstance(user, get_user_model()):
-        # Another kind of caller, such as an API key, can have the same ID as a user.
+        # Add the caller's class to the scope. A caller that is not a user, such as an API key, can have the same ID as
+        # a user.
         parts.insert(0, _kind_of(user))
     return _in_tenant(*parts)
 
@@ -41,25 +43,30 @@ def authenticated_user(request: Any) -> Scope | None:
 def visitor(request: Any) -> Scope | None:
     """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
 
-    Unlike the user or the session, it stays the same if the view calls Django's `login` or `logout`, so a retry still
-    finds its operation. Users who share a browser therefore share a scope.
+    Unlike the user's ID or the session key, this ID stays the same if the view calls Django's `login` or `logout`, so a
+    retry still finds its operation. Users who share a browser therefore share a scope.
 
-    A caller who is signed in otherwise, such as by a token, gets the scope of `authenticated_user`, because one client
-    can hold the tokens of many accounts. If a guest becomes such a caller between two attempts, the retry executes
-    again.
+    A caller who is signed in by a token, or by anything other than the session, gets the scope of `authenticated_user`
+    instead, because one client can hold the tokens of many accounts. If a guest gets a token between two attempts, the
+    scope changes, and the retry executes again.
     """
     user = authenticated_user(request)
     browser = visitor_id(request)
     if browser is None or (isinstance(user, tuple) and _has_token(request, user_id=user[-1])):
         return user
-    # Operators can see a scope, and the cookie would let them ask for replays.
+    # Use a hash of the cookie. Operators can see scopes, and with the cookie itself they could get this visitor's
+    # replays.
     return _in_tenant("[visitor]", hashlib.sha256(browser.encode()).hexdigest())
 
 
 def _has_token(request: Any, user_id: ScopePart) -> bool:
-    """A caller with a token may have a session too, which can begin or end between two attempts."""
+    """Returns whether the caller has a token, or is signed in by anything other than Django's session.
+
+    A token counts even if the caller has a session too. That session can begin or end between two attempts, which must
+    not change the scope.
+    """
     scheme = str(request.META.get("HTTP_AUTHORIZATION") or "").partition(" ")[0].lower()
-    # Browsers send Basic credentials by themselves, as to a proxy that guards the whole site.
+    # Do not count Basic credentials as a token. Browsers send them automatically, as to a proxy that guards the site.
     return scheme not in ("", "basic") or getattr(request, "session", {}).get(SESSION_KEY) != str(user_id)
 
 
@@ -69,8 +76,12 @@ def _in_tenant(*parts: ScopePart) -> Scope:
 
 
 def _kind_of(caller: Any) -> str:
-    """Two applications can have classes of the same name. A model's label stays the same if its module moves."""
-    cls = caller.__class__  # Unlike `type`, it sees through a lazy object.
+    """Returns a name for the caller's class that is unique across Django apps.
+
+    For a model, that is its label, which stays the same if the class moves to another module.
+    """
+    # Unlike `type(caller)`, this gives the real class behind a lazy object such as `request.user`.
+    cls = caller.__class__
     return cls._meta.label if issubclass(cls, Model) else f"{cls.__module__}.{cls.__qualname__}"
 
 
@@ -81,22 +92,25 @@ def _is_before_rest_framework(request: Any) -> bool:
 
 
 def _rest_framework_user(request: Any) -> Any:
-    from rest_framework.exceptions import APIException  # The package is optional.
+    """Runs a REST Framework view's authentication before the view itself, and returns the user."""
+    from rest_framework.exceptions import APIException  # Imported here, because REST Framework is optional.
 
     match = request.resolver_match
     view = match.func.cls(**match.func.initkwargs)
     view.action_map = getattr(match.func, "actions", {})
     is_body_kept = keep_body(request, configuration().settings.max_request_size)
-    # Authentication sets `user` on the request, and the view's session authentication would then trust that.
-    # `copy.copy` would drop the request's `environ` in Django 4.2.0.
+    # Authenticate on a copy of the request. Authentication sets `request.user`, and the view's `SessionAuthentication`
+    # would later trust that user. Copy by hand, because `copy.copy` drops `environ` in Django 4.2.0.
     duplicate = object.__new__(type(request))
     vars(duplicate).update(vars(request))
     if not is_body_kept:
-        duplicate.META = {**request.META, "CONTENT_LENGTH": "0"}  # The stream can be read only once, by the view.
+        # Hide the body from the copy. It is not cached, so it can be read only once, and the view needs it.
+        duplicate.META = {**request.META, "CONTENT_LENGTH": "0"}
     view.setup(duplicate, *match.args, **match.kwargs)
     view.request = api_request = view.initialize_request(duplicate, *match.args, **match.kwargs)
     try:
-        # These steps precede authentication in the view's `initial`.
+        # Repeat the steps that come before authentication in `APIView.initial`, because authentication may rely on
+        # them.
         view.format_kwarg = view.get_format_suffix(**match.kwargs)
         api_request.accepted_renderer, api_request.accepted_media_type = view.perform_content_negotiation(api_request)
         version = view.determine_version(api_request, *match.args, **match.kwargs)
@@ -104,11 +118,15 @@ def _rest_framework_user(request: Any) -> Any:
         _authenticate_or_refuse(view, api_request, duplicate)
         return api_request.user
     except (APIException, Http404, PermissionDenied):
-        return None  # The view will raise it too.
+        return None  # One of those steps failed. The view will raise the same error, and answer it.
 
 
 def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
-    """Has the view answer a failure. If that were only temporary, a second try would succeed without a claim."""
+    """Runs the view's authentication. If that fails, raises `Skipped` with the view's error response.
+
+    The view must not authenticate again. If the failure was temporary, the second try would succeed, and the handler
+    would run without a claim.
+    """
     from rest_framework.exceptions import APIException
 
     try:
@@ -123,7 +141,8 @@ def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
     view.perform_authentication = fail
     setattr(view, request.method.lower(), fail)
     with ExitStack() as savepoints:
-        # The exception handler rolls back the innermost block, which must not be a test's.
+        # Set a savepoint in each open transaction. REST Framework's exception handler marks the innermost atomic block
+        # for rollback, and that must not be an enclosing block, such as a test's.
         for connection in connections.all(initialized_only=True):
             if connection.in_atomic_block:
                 savepoints.enter_context(transaction.atomic(connection.alias))

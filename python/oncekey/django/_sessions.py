@@ -16,8 +16,8 @@ from oncekey._errors import logger
 def hide_session_key(request: HttpRequest, scope: object) -> object:
     """Replaces a session key in a scope with its hash.
 
-    Django takes any cookie for a session key, so a stranger could otherwise choose a user's ID. A real one is a
-    credential, which operators must not see.
+    Django accepts any cookie value as a session key, so a stranger could otherwise set the cookie to a user's ID and
+    share that user's scope. Also, a real session key is a credential, and operators can see scopes.
     """
     session_key = request.COOKIES.get(django_settings.SESSION_COOKIE_NAME)
     parts = scope if isinstance(scope, tuple) else (scope,)
@@ -37,7 +37,10 @@ def _report_session_scope() -> None:
 
 
 def save_session(request: HttpRequest, response: Any) -> None:
-    """Saves the session and sets its cookie. Its middleware would do so only after the response is recorded."""
+    """Saves the session now, and sets its cookie on `response`.
+
+    Otherwise SessionMiddleware would do that only after oncekey has recorded the response.
+    """
     if hasattr(request, "session"):
         for cls in _session_middleware(tuple(django_settings.MIDDLEWARE)):
             cls(lambda _: response).process_response(request, response)
@@ -50,20 +53,21 @@ def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]
 
 
 def discard_session(request: Any) -> None:
-    """Keeps the session's middleware from saving the session or changing its cookie.
+    """Keeps SessionMiddleware from saving the session or changing its cookie, when oncekey answers for the view.
 
-    A duplicate has loaded its session before the first request changed it. Under `SESSION_SAVE_EVERY_REQUEST`, it
-    would put back a cart that has been ordered.
+    A duplicate may have loaded its session before the first request changed it. Under `SESSION_SAVE_EVERY_REQUEST`, it
+    would save that stale copy, and for example bring back a cart that has already been ordered.
     """
     if isinstance(getattr(request, "session", None), SessionBase):
         request.session = _UnsavedSession(request.session)
-        # The middleware deletes the cookie of an empty session.
+        # Hide the session cookie from SessionMiddleware. `_UnsavedSession` reports itself as empty, so the middleware
+        # would otherwise delete the browser's cookie.
         request.COOKIES = {**request.COOKIES}
         request.COOKIES.pop(django_settings.SESSION_COOKIE_NAME, None)
 
 
 class _UnsavedSession(SessionBase):
-    """A copy that other middleware can still read and change."""
+    """A copy of a session that is never saved. Other middleware can still read and change it."""
 
     def __init__(self, original: SessionBase) -> None:
         super().__init__(original.session_key)
@@ -74,7 +78,7 @@ class _UnsavedSession(SessionBase):
         return dict(self._original.items())
 
     def is_empty(self) -> bool:
-        return True  # The middleware saves no empty session.
+        return True  # SessionMiddleware does not save a session that is empty.
 
     def exists(self, session_key: str) -> bool:
         return False

@@ -22,9 +22,10 @@ ScopeFunction = Callable[[Any], Scope | None]
 @dataclass(eq=False)
 class Configuration:
     alias: str
-    claim_alias: str  # For oncekey's own connections.
+    claim_alias: str  # The database alias whose settings oncekey's own connections copy.
     settings: Settings
-    transactional_settings: Settings | None  # For the listed views that `ATOMIC_REQUESTS` wraps, if asked for.
+    # The settings for views under `PATHS` that `ATOMIC_REQUESTS` wraps. None unless `TRANSACTIONAL` is on.
+    transactional_settings: Settings | None
     paths: list[re.Pattern[str]]
     exempt_paths: list[re.Pattern[str]]
     scope_setting: object
@@ -40,7 +41,10 @@ class Configuration:
 
     @cached_property
     def scope(self) -> ScopeFunction | None:
-        """It is imported late, because its module may need the models."""
+        """The function that `ONCEKEY["SCOPE"]` names.
+
+        It is imported on first use, because its module may import models.
+        """
         scope: Any = self.scope_setting
         try:
             scope = import_string(scope) if isinstance(scope, str) else scope
@@ -54,7 +58,7 @@ class Configuration:
 
 @cache
 def configuration() -> Configuration:
-    """Raises `ConfigurationError`."""
+    """Returns the parsed `ONCEKEY` setting. Raises `ConfigurationError` if it is invalid."""
     options = {name.lower(): value for name, value in getattr(django_settings, "ONCEKEY", {}).items()}
     alias = _check_alias("DATABASE", options.pop("database", DEFAULT_DB_ALIAS))
     claim_alias = _check_alias("CLAIM_DATABASE", options.pop("claim_database", alias))
@@ -83,7 +87,8 @@ def _check_transactional(value: object, alias: str, *, has_paths: bool) -> None:
         raise ConfigurationError(f'ONCEKEY["TRANSACTIONAL"] must be True or False, not {value!r}')
     if value and not has_paths:
         raise ConfigurationError('ONCEKEY["TRANSACTIONAL"] applies only to ONCEKEY["PATHS"]; list the paths there')
-    # Another database would commit by itself, so its writes could repeat.
+    # Require `ATOMIC_REQUESTS` on oncekey's database only. Another database would commit separately from the key, so a
+    # retry could repeat its writes.
     atomic = [name for name, database in django_settings.DATABASES.items() if database.get("ATOMIC_REQUESTS")]
     if value and atomic != [alias]:
         raise ConfigurationError(
@@ -103,7 +108,7 @@ def _compile(name: str, patterns: object) -> list[re.Pattern[str]]:
     if not isinstance(patterns, list | tuple):
         raise ConfigurationError(f"{expected}, not {patterns!r}")
     for pattern in patterns:
-        # A pattern in the style of `urlpatterns` would silently match nothing.
+        # Require a leading slash. A pattern without one, as in `urlpatterns`, would silently match no path.
         if not isinstance(pattern, str) or not pattern.removeprefix("^").startswith("/"):
             raise ConfigurationError(f"{expected}, but it has {pattern!r}")
     try:

@@ -1,4 +1,4 @@
-"""Adds the key to the OpenAPI document of drf-spectacular, which finds this extension when it is imported."""
+"""Adds the key to the OpenAPI document of drf-spectacular. Importing this module registers the extension."""
 
 from typing import Any
 
@@ -32,14 +32,14 @@ class _KeySchema(AutoSchema):
 class _KeyExtension(OpenApiViewExtension):
     target_class = "rest_framework.views.APIView"
     match_subclasses = True
-    priority = -100  # Only one extension applies to a view, and a more specific one should win.
+    priority = -100  # drf-spectacular applies only one extension to a view, so let any more specific one win.
 
     def view_replacement(self) -> Any:
         view_class: Any = self.target
         schema_class = type(view_class().schema)
         if not issubclass(schema_class, AutoSchema):
             return view_class
-        # The names appear in the document, and the docstring is not inherited.
+        # Copy the view's names and docstring to the subclass. They appear in the document, and are not inherited.
         members = {"__module__": view_class.__module__, "__doc__": view_class.__doc__}
         members["__qualname__"] = view_class.__qualname__
         members["schema"] = type(schema_class.__name__, (_KeySchema, schema_class), {})()

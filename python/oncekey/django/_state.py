@@ -1,6 +1,6 @@
 """Follows one request, and tells its `Execution` how the view ended.
 
-The middleware shares it with the view's decorator or mixin.
+The middleware creates a `RequestState` for each request that writes, and shares it with the view's decorator or mixin.
 """
 
 from collections.abc import Iterator
@@ -46,8 +46,8 @@ _EXECUTIONS: dict[Mode, type[Execution]] = {
 class Skipped(BaseException):
     """Carries a replay or a problem from the view to the middleware.
 
-    It is not an `Exception`, so the code in between neither handles it nor changes a response that was recorded
-    after its changes.
+    It derives from `BaseException`, so that decorators and exception handlers on the way do not catch it. They already
+    changed the first response before it was recorded, and must not change the replay again.
     """
 
     def __init__(self, response: HttpResponse) -> None:
@@ -55,24 +55,32 @@ class Skipped(BaseException):
 
 
 class RequestState(OperationContext):
-    """One request. Apart from `note_disconnect`, its methods use the database, so they run in the request's thread."""
+    """Tracks one request from its claim to its record.
+
+    Call its methods in the request's thread, because they use the database. Only `note_disconnect` is safe on the event
+    loop.
+    """
 
     unprotected_reason: str | None = None
     """Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected."""
 
     is_bypassed = True
-    """Whether neither `process_view` nor a decorated view has seen the request."""
+    """Whether Django has skipped oncekey so far: neither `process_view` nor a decorated view has seen the request."""
 
     _execution: Execution | None = None
     _ending = Ending.RETURNED
     _scope: object = None
     _stream: Stream | None = None
+    # Whether `ONCEKEY["PATHS"]` protects the view, instead of a decorator or a mixin.
     _is_from_settings = False
     _is_in_handler = False
     _is_rolled_back = False
-    _owns_transaction = False  # Whether the transaction is oncekey's, and no call of the handler has returned in it.
-    _shares_transaction = False  # Whether it has begun around the view, as under `ATOMIC_REQUESTS`.
-    _has_savepoint = False  # Whether the transaction can still commit after the handler has raised.
+    # Whether oncekey began the transaction and no call of the handler has returned yet, so that an exception can roll
+    # all of it back.
+    _owns_transaction = False
+    _shares_transaction = False  # Whether the transaction was open before the claim, as under `ATOMIC_REQUESTS`.
+    # Whether the handler ran in a savepoint, so that the transaction can commit even after the handler has raised.
+    _has_savepoint = False
     _is_disconnected = False
     _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
 
@@ -80,7 +88,11 @@ class RequestState(OperationContext):
         self._request = request
 
     def begin(self) -> None:
-        """Called before the view, when the atomic blocks of other middleware can still be told from its own."""
+        """Caches the body of a request with a key header, and notes whether a transaction is already open.
+
+        Call it before the view. An atomic block that is open now belongs to other middleware or to a test, and later it
+        could not be told from the view's own.
+        """
         config = configuration()
         if config.settings.enabled and _messages.has_key_header(self._request, config.settings):
             _messages.keep_body(self._request, config.settings.max_request_size)
@@ -89,7 +101,7 @@ class RequestState(OperationContext):
         self._is_in_test_case = self._connection.native.in_atomic_block and not self._connection.has_outer_transaction
 
     def note_disconnect(self) -> bool:
-        """Ends the wait of a duplicate. Returns whether the view may be cancelled."""
+        """Notes that the client has disconnected, which ends a duplicate's wait. Returns whether to cancel the view."""
         self._is_disconnected = True
         return not self._must_finish
 
@@ -101,7 +113,8 @@ class RequestState(OperationContext):
         self.unprotected_reason, self.is_bypassed = None, False
         scope = _sessions.hide_session_key(self._request, scope)
         if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
-            # The view is called again after its exception, which has freed the key.
+            # The view raised, and is now being called again. The rollback freed the key, so drop the old execution and
+            # claim again.
             run_sync(self._execution.abandon())
             self._execution, self._is_rolled_back = None, False
         if self._execution is not None:
@@ -114,7 +127,8 @@ class RequestState(OperationContext):
         if self._must_finish and not settings.has_transaction:
             self._refuse_open_transaction(route, settings.mode)
         if self._must_finish and self._is_disconnected:
-            return HttpResponse(status=503)  # The middleware that would record has gone too.
+            # Do not claim. The disconnect has already cancelled the middleware, so nothing would record the outcome.
+            return HttpResponse(status=503)
         store = get_store(is_in_test_case=self._is_in_test_case)
         execution = _EXECUTIONS[settings.mode](store, settings, route, request)
         if settings.mode is Mode.TRANSACTIONAL:
@@ -154,9 +168,10 @@ class RequestState(OperationContext):
             )
 
     def _check_second_protection(self, execution: Execution, settings: Settings, scope: object) -> None:
-        """One protected view may call another, which is then part of the first one's operation.
+        """Raises `ConfigurationError` unless a second protected view can run as part of the request's operation.
 
-        Ignoring the second view's scope could replay its response to callers whom that scope keeps apart.
+        This happens when one protected view calls another. Only the first view's scope is used, so the scopes must be
+        equal. Otherwise the second view's response could be replayed to a caller whom its own scope would keep apart.
         """
         if self._is_from_settings:
             if not execution.settings.has_transaction:
@@ -174,14 +189,19 @@ class RequestState(OperationContext):
 
     @contextmanager
     def watch_for_exception(self) -> Iterator[None]:
-        """Surrounds the handler, because REST Framework and django-ninja turn its exceptions into responses."""
+        """Wraps a call of the handler, and notes whether it raises.
+
+        The middleware cannot see that, because REST Framework and django-ninja turn exceptions into responses first.
+        """
         if self._is_in_handler:
-            yield  # The handler decides what an exception means in a view that it calls.
+            # This view was called by another protected view, which may catch the exception. Only the outer one counts.
+            yield
             return
         self._is_in_handler = True
         if self._ending is Ending.RAISED and self.attempt is not None:
             self.attempt.restart()
-        self._ending = Ending.RETURNED  # A decorator may be calling the handler again.
+        # Reset the ending, because a decorator may be calling the handler again after an exception.
+        self._ending = Ending.RETURNED
         try:
             yield
         except Exception as error:
@@ -194,20 +214,27 @@ class RequestState(OperationContext):
             self._is_in_handler = False
 
     def savepoint(self) -> AbstractContextManager[None]:
-        """Surrounds the handler. In a shared transaction, code that catches its exception may go on and write."""
+        """Returns a savepoint for a call of the handler, if the transaction was already open before the claim.
+
+        An outer decorator may catch the handler's exception and go on. Without the savepoint, the failed call's writes
+        would commit together with what follows.
+        """
         if not self._shares_transaction or self._is_in_handler:
             return nullcontext()
         self._has_savepoint = True
         return self._connection.savepoint()
 
     def roll_back_failed_call(self) -> None:
-        """Rolls back as soon as the handler has raised, like `atomic`, because a decorator may call it again."""
+        """Rolls back oncekey's transaction as soon as the handler has raised, as `atomic` would.
+
+        A decorator may call the handler again, and the failed call's writes must not commit with the second call's.
+        """
         if self._execution is not None and self._owns_transaction and not self._is_in_handler:
             run_sync(self._execution.roll_back())
             self._is_rolled_back = True
 
     def note_exception(self, error: Exception) -> None:
-        """Ends the transaction before other middleware and the error views use the connection."""
+        """Notes that the view has raised, and rolls back before other middleware and error views use the connection."""
         self._ending = Ending.RAISED
         self._has_savepoint = False
         if self._execution is not None:
@@ -224,17 +251,23 @@ class RequestState(OperationContext):
         if execution is None:
             return response
         if getattr(response, "exception", False) is True:
-            self._ending = Ending.RAISED  # REST Framework has handled one from outside the protected function.
+            # REST Framework made this response from an exception, which may have been raised outside the protected
+            # function.
+            self._ending = Ending.RAISED
         if self._has_savepoint and response.status_code < 400:
-            self._ending = Ending.RETURNED  # A failed call is undone, so any writes belong to this success.
+            # Treat this as a success even if a call of the handler raised. Its savepoint undid that call, so the
+            # remaining writes belong to this response.
+            self._ending = Ending.RETURNED
         if self._is_from_settings and _messages.is_login_redirect(self._request, response):
             self._ending = Ending.NOT_STARTED
         if response.status_code < 400 and self._needs_session(execution):
-            # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
+            # If cookies are not recorded, pass a throwaway response. SessionMiddleware then sets the real cookie later,
+            # when other middleware may have changed the session's lifetime.
             _sessions.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())
         response_to_store = _messages.to_response(response, execution.settings)
         is_stream = response.streaming and not isinstance(response, FileResponse)
-        # A stream that declares its outcome, such as an endless feed, has done its work.
+        # A stream may do its work while it produces its body, so record it when it ends. The exception is a stream with
+        # `Oncekey-Outcome`, such as an endless feed, which declares that its work is done.
         is_working = is_stream and execution.declared_outcome(response_to_store) is None
         if not (is_working and execution.records_body(response_to_store, self._ending)):
             replacement = run_sync(execution.finish(response_to_store, self._ending))
@@ -248,11 +281,16 @@ class RequestState(OperationContext):
         return response
 
     def _needs_session(self, execution: Execution) -> bool:
-        """Whether the record depends on the session: for its cookie, or because a failed save undoes the success."""
+        """Returns whether the session must be saved before the response is recorded.
+
+        That is so if its cookie is recorded. It is also so if the view changed the session under a leased claim: if the
+        save failed later, the client would get an error, but retries would replay the success.
+        """
         if execution.settings.store_set_cookie:
             return execution.has_claim
         if execution.settings.has_transaction:
-            return False  # Locking the session's row in the transaction can deadlock two requests of one user.
+            # Do not save inside the transaction. Locking the session's row there can deadlock two requests of one user.
+            return False
         return execution.has_claim and getattr(getattr(self._request, "session", None), "modified", False)
 
     def drain(self) -> None:
@@ -261,7 +299,7 @@ class RequestState(OperationContext):
             self._stream.drain()
 
     def abort(self, error: BaseException) -> None:
-        """Called if there is no response, as when a worker is told to exit."""
+        """Finishes the execution if the middleware gets `error` instead of a response, as when a worker exits."""
         if self._execution is None:
             return
         if isinstance(error, Exception):

@@ -1,7 +1,7 @@
-"""Keeps a streamed response inside its operation, and records it when it ends.
+"""Records a streamed response when it ends, and makes `current_operation` work while its body is produced.
 
-Django produces the pieces after every middleware has returned, and stops when the client disconnects. The stream may be
-the part that does the work, so one that is being recorded goes on without its client.
+Django produces the body after every middleware has returned, and stops when the client disconnects. But the stream may
+be what does the operation's work. So a stream that is being recorded keeps running without its client.
 """
 
 import asyncio
@@ -24,15 +24,18 @@ from oncekey._modes.base import Execution, State
 from oncekey._modes.settle import Ending
 from oncekey._operation import GeneratorContext
 
-# The event loop keeps only weak references to its tasks.
+# Keeps the producer tasks alive. The event loop holds only weak references, so they could be garbage-collected.
 _producers: set[asyncio.Task[None]] = set()
 
-# Its attribute `stream` belongs to the request that the thread is serving.
+# `_serving.stream` is the `Stream` of the request that the current thread is serving, if it has one.
 _serving = threading.local()
 
 
 class Stream:
-    """Takes over the content of `response`. A running `execution` finishes with `response_to_store` and the body."""
+    """Wraps the content of a streamed `response`, to copy it as it is produced.
+
+    If `execution` is still running, it is finished when the stream ends, with `response_to_store` and the copied body.
+    """
 
     def __init__(self, response: StreamingHttpResponse, execution: Execution, response_to_store: Response) -> None:
         self._execution = execution
@@ -43,7 +46,9 @@ class Stream:
         self._is_async = response.is_async
         self._pieces: Any = response.streaming_content
         self._is_being_produced = False
-        self._is_cut_off = False  # A generator that catches its cancellation seems to end as usual.
+        # Whether we cancelled the stream for running too long. A generator that catches the cancellation would
+        # otherwise seem to have ended normally.
+        self._is_cut_off = False
         if execution.state is not State.RUNNING:
             response.streaming_content = self._aread() if self._is_async else self._read()
             return
@@ -56,7 +61,8 @@ class Stream:
             finally:
                 close()
 
-        # `close` is the only sign that a WSGI client disconnected. It closes the view's iterator first, with no hook.
+        # Replace `close`, so that the stream is drained first. Under WSGI, a call of `close` is the only sign that the
+        # client has disconnected. Django's `close` shuts the view's iterator down before any hook of ours could run.
         response.close = drain_and_close  # type: ignore[method-assign]
         _serving.stream = self
         request_started.connect(_forget_stream)
@@ -67,7 +73,7 @@ class Stream:
         return self._execution.state is State.RUNNING and not self._is_being_produced
 
     def drain(self) -> None:
-        """Runs what is left of the stream without a client."""
+        """Runs the rest of the stream without a client, for up to `STREAM_GRACE_SECONDS`, and records the outcome."""
         if not self.needs_draining:
             return
         deadline = time.monotonic() + _messages.STREAM_GRACE_SECONDS
@@ -115,7 +121,11 @@ class Stream:
             await sync_to_async(self._finish)(Ending.RETURNED)
 
     async def _arelay(self) -> AsyncIterator[bytes]:
-        """Produces the pieces in another task, because Django cancels this one when the client disconnects."""
+        """Yields the stream's pieces to Django, while a separate task produces them.
+
+        Django cancels the sending task when the client disconnects. The separate task survives that, and finishes the
+        work.
+        """
         self._is_being_produced = True
         queue: asyncio.Queue[bytes | Exception | None] = asyncio.Queue(1)
         disconnected = asyncio.Event()
@@ -131,11 +141,12 @@ class Stream:
             if not disconnected.is_set() and not producer.done():
                 disconnected.set()
                 with suppress(asyncio.QueueEmpty):
-                    queue.get_nowait()  # The producer may be waiting for room.
+                    queue.get_nowait()  # Make room in the queue, or the producer could stay blocked in `put`.
                 timer = producer.get_loop().call_later(_messages.STREAM_GRACE_SECONDS, cut_off)
                 producer.add_done_callback(lambda _: timer.cancel())
 
-        # If Django is cancelled while it sends a piece, nothing is raised here.
+        # Also call `leave` when Django's sending task ends. If that task is cancelled while it sends a piece, this
+        # generator is suspended, and never sees the `CancelledError` below.
         sender = asyncio.current_task()
         assert sender is not None
         sender.add_done_callback(leave)
@@ -146,7 +157,8 @@ class Stream:
                 yield piece
         except asyncio.CancelledError:
             leave()
-            await asyncio.wait([producer])  # The request keeps its thread and its connections until then.
+            # Wait for the producer, so that the request's thread and database connections stay available to it.
+            await asyncio.wait([producer])
             raise
 
     async def _produce(self, queue: asyncio.Queue[bytes | Exception | None], disconnected: asyncio.Event) -> None:
@@ -180,11 +192,16 @@ def _forget_stream(**_: object) -> None:
 
 
 def _drain_unsent_stream(**_: object) -> None:
-    """Django never closes a response that other middleware has dropped, or was handling during a disconnect."""
+    """Drains the request's stream if nothing has read it to its end, when the request finishes.
+
+    Django never calls `close` on a response that other middleware has replaced, or was still handling when the client
+    disconnected. Its operation would otherwise never be recorded.
+    """
     stream: Stream | None = getattr(_serving, "stream", None)
     _forget_stream()
     if stream is not None and stream.needs_draining:
         stream.drain()
         for connection in connections.all(initialized_only=True):
-            if not connection.in_atomic_block:  # Only a test has one.
-                connection.close_if_unusable_or_obsolete()  # Django's own cleanup has already run.
+            if not connection.in_atomic_block:  # Only a test has an atomic block open at this point.
+                # Repeat Django's cleanup, which ran before the stream used the connection.
+                connection.close_if_unusable_or_obsolete()

@@ -19,7 +19,7 @@ from oncekey.django._state import STATE, RequestState, Skipped
 
 ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 
-# The attribute of a decorated function that holds its `Protection`. Other decorators copy it with `wraps`.
+# The attribute of a decorated function that holds its `Protection`. `functools.wraps` copies it to outer decorators.
 _PROTECTION = "oncekey_protection"
 
 _NAME_A_MODE = "give it the option transactional=True or resumable=True, or transactional=False for at most once"
@@ -39,7 +39,10 @@ class ViewOptions(RouteOptions, total=False):
 
 
 class _Options(dict[str, Any]):
-    """A view's options as the key of a cache. They can contain lists."""
+    """A hashable dictionary of a view's options, for use as a cache key.
+
+    Only the names are hashed, as values can be lists.
+    """
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(frozenset(self))
@@ -47,7 +50,10 @@ class _Options(dict[str, Any]):
 
 @lru_cache(maxsize=1024)
 def _route_settings(config: Configuration | None, options: _Options) -> Settings:
-    """Raises `ConfigurationError`. Without a configuration, it only checks the options."""
+    """Returns the settings for a view with `options`. Raises `ConfigurationError` if they are invalid.
+
+    Pass `config=None` to only validate the options, without reading Django's settings.
+    """
     others = dict(options)
     refuse_fastapi_options(others)
     modes = []
@@ -63,7 +69,7 @@ def _route_settings(config: Configuration | None, options: _Options) -> Settings
 
 
 class Protection:
-    """How one view is protected."""
+    """Holds the scope and the options of one protected view, and calls the view under them."""
 
     def __init__(self, scope: ScopeFunction | None, options: Mapping[str, Any]) -> None:
         self.scope = scope
@@ -82,7 +88,11 @@ class Protection:
         return "transactional" in self._options or self._options.get("resumable", False)
 
     def check_mode(self, view_name: str) -> None:
-        """Otherwise adding the decorator or the mixin to a view would silently weaken its guarantee."""
+        """Raises `ConfigurationError` if the view does not name its mode although `ONCEKEY["TRANSACTIONAL"]` is on.
+
+        Otherwise adding the decorator or the mixin would silently change a transactional view into an at-most-once
+        view.
+        """
         if not self.names_mode and configuration().transactional_settings is not None:
             raise ConfigurationError(f'{view_name} must name its mode under ONCEKEY["TRANSACTIONAL"]; {_NAME_A_MODE}')
 
@@ -122,13 +132,18 @@ class Protection:
             raise
 
     def _start(self, request: Any) -> RequestState | None:
-        """Raises `Skipped` unless the view may run. Returns None for a read, or if there is no middleware."""
+        """Claims the key, and returns the request's state. Raises `Skipped` if the view must not run.
+
+        Returns None for a safe method such as GET, and for a request that needs no claim and has bypassed the
+        middleware.
+        """
         if request.method in SAFE_METHODS:
             return None
         settings = self.settings
         state: RequestState | None = getattr(request, STATE, None)
         if state is None:
-            # A test's request factory skips the middleware.
+            # The middleware has not run: it is not installed, or a test uses a request factory. Allow that only if the
+            # request has no key and needs none.
             if settings.requires_key(request.method) or (settings.enabled and settings.key_header in request.headers):
                 raise ConfigurationError(
                     "add oncekey.django.IdempotencyMiddleware to MIDDLEWARE; in tests with a request factory, "
@@ -142,7 +157,10 @@ class Protection:
         return state
 
     def _random_operation(self, request: Any) -> OperationContext:
-        """A view that another protected one calls is part of that one's operation."""
+        """Returns a context with a random operation, so that `current_operation` works in a view that has no claim.
+
+        If another protected view has called this one, the context keeps that view's operation instead.
+        """
         settings = self.settings
         has_steps = settings.mode is Mode.RESUMABLE and request.method not in SAFE_METHODS
         context = OperationContext()
@@ -174,7 +192,8 @@ def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOpti
     protection = Protection(scope, options)
 
     def decorate(view: ViewT) -> ViewT:
-        # Django's access decorators set `login_url` only since 5.1. Class-based views check access in `dispatch`.
+        # Refuse to wrap a view that checks access, because a replay would skip the check. Django's access decorators
+        # set `login_url` only since 5.1, so look at their module too. Class-based views check access in `dispatch`.
         defining_module = getattr(view, "__globals__", {}).get("__name__")
         checks_access = hasattr(view, "login_url") or defining_module == "django.contrib.auth.decorators"
         if checks_access or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
@@ -199,8 +218,11 @@ def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOpti
 
 
 def _resolve_annotations(wrapper: Any, view: Callable[..., Any]) -> None:
-    """django-ninja would evaluate annotations that are strings in this module, instead of in the view's."""
-    # `method_decorator` passes a partial for each request.
+    """Gives `wrapper` the view's signature, with its string annotations evaluated.
+
+    django-ninja would otherwise evaluate them in this module, where the view's names are not defined.
+    """
+    # Skip anything but a plain function. `method_decorator` decorates a new `partial` on every request.
     if not inspect.isfunction(view):
         return
     signature = inspect.signature(view)
@@ -209,7 +231,7 @@ def _resolve_annotations(wrapper: Any, view: Callable[..., Any]) -> None:
     for parameter in signature.parameters.values():
         annotation = parameter.annotation
         if isinstance(annotation, str):
-            with suppress(Exception):  # It may be meant only for a type checker.
+            with suppress(Exception):  # Keep the string if it names something that is imported only for type checking.
                 annotation = eval(annotation, names)
         parameters.append(parameter.replace(annotation=annotation))
     wrapper.__signature__ = signature.replace(parameters=parameters)
@@ -241,7 +263,8 @@ class IdempotentMixin:
 
     def initial(self, request: Any, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)  # type: ignore[misc]
-        # REST Framework looks the handler up after this method, so it follows a subclass's own checks too.
+        # Replace the handler with a protected one, instead of claiming the key here. REST Framework looks the handler
+        # up after `initial`, so the claim also comes after any checks that a subclass adds to this method.
         name = request.method.lower()
         handler = getattr(self, name, None)
         if request.method not in SAFE_METHODS and handler is not None and not hasattr(handler, _PROTECTION):
@@ -251,12 +274,16 @@ class IdempotentMixin:
             setattr(self, name, partial(call, handler))
 
 
-# Schema generators would publish the docstring as the description of every view that has the mixin.
+# Remove the docstring at run time. Schema generators would publish it as the description of every view with the mixin.
 IdempotentMixin.__doc__ = None
 
 
 def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
-    """Without its view's scope or `ttl`, for example, an action could leak a response or repeat an operation."""
+    """Raises `ConfigurationError` if an action's own `@idempotent` omits the scope or an option of its view.
+
+    The decorator replaces the view's protection. Without the view's scope, the action could leak a response. Without
+    its `ttl`, for example, it could repeat an operation.
+    """
     options = view_class.idempotency_options
     needed = options.keys() - {"resumable", "transactional"}
     if hasattr(view_class, "get_idempotency_scope"):
@@ -274,14 +301,18 @@ def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
 
 def is_atomic_request(view: Callable[..., Any]) -> bool:
     """Returns whether `ATOMIC_REQUESTS` wraps a view of the URL configuration."""
-    # Django has no public way to ask. Its `make_view_atomic` cannot tell, because Sentry makes it wrap every view.
+    # Read Django's private attribute, because there is no public way to ask. Checking whether `make_view_atomic` wraps
+    # the view would not work, because Sentry patches it to wrap every view.
     exempt = getattr(view, "_non_atomic_requests", ())
     aliases = [alias for alias, options in connections.settings.items() if options["ATOMIC_REQUESTS"]]
     return not iscoroutinefunction(view) and any(alias not in exempt for alias in aliases)
 
 
 def find_protection(view: Any, method: str) -> Protection | None:
-    """Returns how a view of the URL configuration protects a method by itself, as far as that can be seen."""
+    """Returns the `Protection` that a decorator or the mixin gives a URL's view for an HTTP method, or None.
+
+    It also returns None if the protection is hidden, as behind a decorator that does not use `functools.wraps`.
+    """
     view_class = getattr(view, "cls", None) or getattr(view, "view_class", None)
     if view_class is None:
         return getattr(view, _PROTECTION, None)
@@ -290,7 +321,10 @@ def find_protection(view: Any, method: str) -> Protection | None:
 
 
 def find_handler_protection(view_class: type, handler_name: str, attributes: Mapping[str, Any]) -> Protection | None:
-    """`attributes` are those that `as_view` or `@action` sets on an instance of the class."""
+    """Returns the `Protection` of one handler method of a class-based view, or None.
+
+    `attributes` are those that `as_view` or `@action` sets on an instance of the class.
+    """
     handler = getattr(view_class, handler_name, None)
     if handler is None:
         return None

@@ -17,13 +17,17 @@ _ID = re.compile(f"[0-9a-f]{{{_ID_LENGTH}}}")
 
 
 def visitor_id(request: Any) -> str | None:
-    """A browser that has only a session gets an ID from that. So its ID stays the same when the cookie arrives."""
+    """Returns the browser's ID from the visitor cookie, or else one derived from the session cookie, or None.
+
+    `VisitorMiddleware` stores a derived ID in the visitor cookie, so the ID does not change when that cookie arrives.
+    """
     cookie: str = request.COOKIES.get(_COOKIE, "")
     if _ID.fullmatch(cookie):
         return cookie
     session_cookie = request.COOKIES.get(settings.SESSION_COOKIE_NAME, "")
     if len(session_cookie) < _ID_LENGTH:
-        return None  # Many browsers could have the same one.
+        # The cookie is missing or too short to be a real session key, so many browsers could share its value.
+        return None
     return hashlib.sha256(f"{_COOKIE} {session_cookie}".encode()).hexdigest()[:_ID_LENGTH]
 
 
@@ -35,12 +39,15 @@ class VisitorMiddleware(MiddlewareMixin):
     """
 
     def process_request(self, request: Any) -> None:
-        request.oncekey_visitor_id = visitor_id(request)  # A replay removes the session's cookie from the request.
+        # Read the ID now, because a replay removes the session cookie from the request (see `discard_session`).
+        request.oncekey_visitor_id = visitor_id(request)
 
     def process_response(self, request: Any, response: HttpResponseBase) -> HttpResponseBase:
         value = request.oncekey_visitor_id
         if value is None and request.method == "GET":
-            value = secrets.token_hex(_ID_LENGTH // 2)  # After a write, a new ID would give its retry another scope.
+            # Create an ID only on GET. A new ID in the response to a write would give that write's retry a different
+            # scope.
+            value = secrets.token_hex(_ID_LENGTH // 2)
         if value is not None and value != request.COOKIES.get(_COOKIE):
             same_site = str(settings.SESSION_COOKIE_SAMESITE).lower()
             response.set_cookie(
@@ -50,11 +57,12 @@ class VisitorMiddleware(MiddlewareMixin):
                 domain=settings.SESSION_COOKIE_DOMAIN,
                 path=settings.SESSION_COOKIE_PATH,
                 secure=settings.SESSION_COOKIE_SECURE,
-                # A browser that returns from its bank would not send a strict cookie, and would get a new one.
+                # Relax Strict to Lax. A browser that returns from another site, such as a bank's payment page, does not
+                # send a strict cookie, and would be given a new ID.
                 samesite="Lax" if same_site == "strict" else settings.SESSION_COOKIE_SAMESITE,
                 httponly=True,
             )
-            # A shared cache would give many browsers the same cookie.
+            # Keep this response out of shared caches, which would give many browsers the same cookie.
             patch_cache_control(response, private=True)
             patch_vary_headers(response, ["Cookie"])
         return response

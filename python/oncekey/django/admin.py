@@ -42,10 +42,11 @@ else:
 
 
 class UnknownOperation(models.Model):
-    """Gives the page its place in the admin, which lists only models. It has no table."""
+    """A placeholder model without a table. The page needs one, because the admin lists only models."""
 
     class Meta:
-        # In the project's registry, it would need a migration, and get permissions that mean nothing.
+        # Use a separate app registry. In the project's registry, this model would need a migration, and would get
+        # permissions that have no effect.
         apps = Apps()
         app_label = "oncekey"
         managed = False
@@ -89,7 +90,10 @@ class _CompletedForm(_FailedForm):
         return headers
 
     def clean_body(self) -> bytes:
-        """Catches a typing error, because every retry would get it."""
+        """Returns the body, and checks that it is valid if it is declared as JSON.
+
+        Every retry would get a typing error.
+        """
         body: str = self.cleaned_data["body"].replace("\r\n", "\n")
         content_type = self.cleaned_data.get("headers", {}).get("content-type", [""])[0]
         is_json = content_type.partition(";")[0].strip().lower().endswith(("/json", "+json"))
@@ -106,13 +110,16 @@ class _CompletedForm(_FailedForm):
 
 @admin.register(UnknownOperation)
 class UnknownOperationAdmin(_ModelAdmin):
-    """Has only its own two views, because those of `ModelAdmin` would query a table."""
+    """The admin page. It replaces all the views of `ModelAdmin`, which would query a table, with two of its own."""
 
     def has_module_permission(self, request: HttpRequest) -> bool:
         return self.has_view_permission(request)
 
     def has_view_permission(self, request: HttpRequest, obj: object = None) -> bool:
-        """The records belong to all users and tenants, so no permission and no tenant's superuser is enough."""
+        """Allows only active superusers, and with django-tenants only those of the public schema.
+
+        The records belong to all users and tenants, so neither a model permission nor a tenant's superuser is enough.
+        """
         user = request.user
         return user.is_active and getattr(user, "is_superuser", False) and _is_public_schema(request)
 
@@ -127,7 +134,7 @@ class UnknownOperationAdmin(_ModelAdmin):
 
     def get_urls(self) -> list[URLPattern]:
         resolution = r"^(?P<operation_id>[0-9a-f-]{36})/(?P<version>-?[0-9.]+)/(?P<outcome>completed|failed)/$"
-        protect = self.admin_site.admin_view  # It also checks the CSRF token and forbids caching.
+        protect = self.admin_site.admin_view  # `admin_view` checks the login and the CSRF token, and forbids caching.
         return [
             re_path(r"^$", protect(self.changelist_view), name="oncekey_unknownoperation_changelist"),
             re_path(resolution, protect(self.resolve_view), name="oncekey_unknownoperation_resolve"),
@@ -192,7 +199,10 @@ class UnknownOperationAdmin(_ModelAdmin):
 
 
 def _is_public_schema(request: HttpRequest) -> bool:
-    """Is true without django-tenants. It asks every connection, because oncekey's may not be the users'."""
+    """Returns whether the request is in the public schema of django-tenants. Without that package, returns True.
+
+    It checks every connection, because the users may be in a different database than oncekey's records.
+    """
     public = getattr(django_settings, "PUBLIC_SCHEMA_NAME", "public")
     holders = [getattr(request, "tenant", None), *connections.all(initialized_only=True)]
     return all(getattr(holder, "schema_name", public) == public for holder in holders)
@@ -207,7 +217,10 @@ def _matches(operation: oncekey.UnknownOperation, query: str) -> bool:
 
 
 def _version(operation: oncekey.UnknownOperation) -> str:
-    """Names the listed attempt and its 5xx in a URL, so that an old page cannot resolve later ones."""
+    """Returns a version for the resolve URL, which identifies the listed attempt and its recorded 5xx, if any.
+
+    Without it, a page that was loaded earlier could resolve a newer attempt that the operator has not seen.
+    """
     if operation.recorded_at is None:
         return str(operation.claim_no)
     return f"{operation.claim_no}.{operation.recorded_at:%Y%m%d%H%M%S%f}"

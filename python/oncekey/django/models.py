@@ -1,1 +1,1 @@
-"""oncekey has no models. This module exists because Django sends `pre_migrate` only to an app that has one."""
+"""oncekey has no models. This empty module exists because Django sends `pre_migrate` only to apps that have it."""
