@@ -3,16 +3,21 @@
 `test_transactional.py` checks each status on every driver. These tests check the other ways to answer, and the warning.
 """
 
+import asyncio
+import gc
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import wraps
 from typing import Annotated, Any
 
+import httpx
+import psycopg
 import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.routing import APIRoute
 from fastapi.testclient import TestClient
-from harness import Database, is_replay, unique
+from harness import TIMEOUT, Database, is_replay, unique
 from sqlalchemy import Engine, NullPool, create_engine, event, text
 from sqlalchemy.orm import Session
 from test_guides import GUIDES, samples
@@ -163,3 +168,38 @@ def test_background_task_of_an_error_can_read_what_the_handler_has_loaded(databa
     notified: list[str] = []
     serve(engine, refuse).post("/", headers=KEY)
     assert notified == ["alice"]
+
+
+def test_cancelled_handlers_thread_cannot_write_in_another_requests_transaction(database: Database) -> None:
+    """asyncio cannot stop a thread, so the handler goes on while the request unwinds."""
+    engine = create_engine(database.url("postgresql+psycopg"), pool_size=1, max_overflow=0)
+    has_debited, may_credit, has_ended = threading.Event(), threading.Event(), threading.Event()
+
+    def slow_transfer(db: Db) -> None:
+        cursor = db.connection().connection.cursor()  # SQLAlchemy has one too, just before each statement.
+        cursor.execute(INSERT)
+        has_debited.set()
+        may_credit.wait(TIMEOUT)
+        with suppress(psycopg.Error):
+            cursor.execute(INSERT)
+        has_ended.set()
+
+    def other(db: Db) -> None:
+        may_credit.set()
+        has_ended.wait(TIMEOUT)
+
+    async def post(handler: Any) -> httpx.Response:
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(serve(engine, handler).app)) as client:
+            return await client.post("http://shop/", headers=KEY)
+
+    async def cancel_and_retry() -> httpx.Response:
+        request = asyncio.create_task(post(slow_transfer))
+        await asyncio.to_thread(has_debited.wait, TIMEOUT)
+        request.cancel()
+        await asyncio.wait([request])
+        gc.collect()  # Older versions of FastAPI leave `get_db` to the collector after a cancellation.
+        return await post(other)
+
+    assert asyncio.run(cancel_and_retry()).status_code == 200
+    assert database.entries("key") == []
+    engine.dispose()

@@ -112,6 +112,13 @@ class Connection(ABC):
         Errors are ignored, because a lost connection rolls back too.
         """
 
+    def abandon(self) -> bool:
+        """Leaves the transaction to the application, if a rollback from another thread would be unsafe.
+
+        Returns whether it has done so. Otherwise the caller must roll back.
+        """
+        return False
+
     async def end_unclaimed(self) -> None:
         """Ends a transaction that failed to claim its key, so that the handler has not run in it."""
         await self.rollback()

@@ -259,6 +259,20 @@ class OrmSession(_SqlalchemyConnection):
                 for instance, name, value in kept:
                     set_committed_value(instance, name, value)
 
+    def abandon(self) -> bool:
+        """Takes the session's connections out of their pools, so that closing the session closes them.
+
+        A rollback would return them to the pools while the handler's thread may still use them. That thread's next
+        write would then commit with another request's transaction.
+        """
+        if self.is_async or isinstance(self._session.bind, sqlalchemy.Connection):
+            return False
+        self._stop_watching()
+        for connection in connections_of(self._session):
+            with suppress(InvalidRequestError):  # The connection is already closed or lost.
+                connection.detach()
+        return True
+
     def _stop_watching(self) -> None:
         watchers = self._session.info.get(_WATCHERS, [])
         if self in watchers:

@@ -1,5 +1,6 @@
 """How a transactional route in FastAPI differs from one in Django."""
 
+from asyncio import CancelledError
 from contextlib import suppress
 
 from oncekey._errors import TransactionError, logger
@@ -38,6 +39,12 @@ class RouteTransaction(TransactionalExecution):
                 "let the client retry, or retry in middleware instead of a route class"
             )
             raise self._connection.usage_error
+
+    async def roll_back(self, error: BaseException | None = None) -> None:
+        # Cancelling a request, as a timeout does, cannot stop a `def` handler, which may still be using its session.
+        if isinstance(error, CancelledError) and self._is_open and self._connection.abandon():
+            self._is_open = False
+        await super().roll_back(error)
 
     async def _prepare_rollback(self, status: int) -> None:
         # Keep the loaded objects readable. The rollback expires them, and background tasks may still read them.
