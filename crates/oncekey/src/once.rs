@@ -66,8 +66,7 @@ impl<D: Database> Once<D> {
     /// Creates or upgrades oncekey's schema. It changes nothing if the schema is current, and several processes can
     /// call it at once. Cancelling it rolls back.
     ///
-    /// If your application's role may not create a schema, add the output of `oncekey migrate --print-sql` to your
-    /// migrations instead.
+    /// If only your migrations may change the database, put [`install_sql`](Self::install_sql) in one instead.
     ///
     /// # Errors
     ///
@@ -77,10 +76,16 @@ impl<D: Database> Once<D> {
             let mut transaction = database::begin(&self.database).await?;
             // At a stricter level, the statement would not see what a concurrent installation has just committed.
             D::query(&mut transaction, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", &[]).await?;
-            D::query(&mut transaction, &self.settings.schema.install_statement(), &[]).await?;
+            D::query(&mut transaction, &self.install_sql(), &[]).await?;
             D::commit(transaction).await
         };
         install.await.map_err(Error::database::<D>)
+    }
+
+    /// Returns the one SQL statement that [`install`](Self::install) runs, for a migration. It is safe to repeat.
+    #[must_use]
+    pub fn install_sql(&self) -> String {
+        self.settings.schema.install_statement()
     }
 
     /// Sets whether a POST or PATCH without a key gets 400 `key-missing`, which is the default.

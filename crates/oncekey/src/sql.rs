@@ -21,8 +21,8 @@ pub(crate) const SWEEP_BATCH: u64 = 1000;
 
 const MAX_LABEL_LENGTH: usize = 1024;
 
-const NOT_INSTALLED: &str = "oncekey's schema is missing or outdated; call `Once::install` at startup, or add the \
-    output of `oncekey migrate --print-sql` to your migrations";
+const NOT_INSTALLED: &str = "oncekey's schema is missing or outdated; call `Once::install` at startup, or put the \
+    statement from `Once::install_sql` in a migration";
 const TOO_NEW: &str = "oncekey's schema no longer supports this release of the library; upgrade oncekey";
 const NOT_GRANTED: &str = "the application's role cannot call oncekey's functions; as their owner, run \
     `GRANT USAGE ON SCHEMA oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`";
