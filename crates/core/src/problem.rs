@@ -24,7 +24,8 @@ pub use format::{DEFAULT_TYPE_BASE, ProblemFormat};
 pub use page::{PAGE_MEDIA_TYPE, is_navigation};
 pub use profile::Profile;
 
-const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
+/// The response header that has the code of a problem.
+pub const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
 
 /// An error reported to a client. It never contains a body, credential or key.

@@ -10,9 +10,10 @@ use http::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, VARY,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Response, Uri};
+use oncekey_core::problem::PROBLEM;
 use oncekey_core::response::retain;
 
-use super::{OPERATION_ID, PROBLEM, REPLAYED, UNGUARDED};
+use super::{OPERATION_ID, REPLAYED, UNGUARDED};
 use crate::route::table::Routes;
 
 const EXPOSED: &str = "Idempotent-Replayed, Oncekey-Problem, Oncekey-Operation-Id, Oncekey-Unguarded, Retry-After";
