@@ -1,9 +1,5 @@
-//! Kills two processes that share a database under load, at random times and at each fault point,
-//! and periodically crashes PostgreSQL. The numbers of orders, completed records and distinct
-//! responses must agree.
-//!
-//! A fault point is a named place in oncekey's code (see `crates/store/src/fault.rs`).
-//! `ONCEKEYTEST_FAULT=POINT@N=kill` kills the process the Nth time it gets there.
+//! Kills two processes that share a database at random times under load, and periodically crashes PostgreSQL. The
+//! numbers of orders, completed records and distinct responses must agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -16,8 +12,8 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::timeout;
 
-use crate::database::{Backend, Counts, SHORT_LEASE, TestDatabase};
-use crate::{order, order_id, send_until_final};
+use crate::database::{Backend, Counts, TestDatabase};
+use crate::{asks_for_retry, order, order_id, send_until_final};
 
 /// Clients per process.
 const CLIENTS: usize = 4;
@@ -25,31 +21,19 @@ const CLIENTS: usize = 4;
 /// Rounds between PostgreSQL crashes.
 const CRASH_INTERVAL: u32 = 8;
 
-/// The fault points to cycle through. `None` kills the process externally.
-const FAULT_POINTS: &[Option<&str>] = if cfg!(feature = "fault-points") {
-    &[None, Some("before_claim"), Some("after_claim"), Some("after_check"), Some("before_record"), Some("before_reply")]
-} else {
-    &[None]
-};
-
-/// Each key that was sent, with the order ID if the client received one.
+/// Each key that was sent, with the order IDs that clients received for it.
 #[derive(Default)]
 struct ClientLog {
-    order_ids: BTreeMap<String, Option<String>>,
+    order_ids: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl ClientLog {
     fn record(&mut self, key: String, order_id: Option<String>) {
-        let known = self.order_ids.entry(key).or_default();
-        assert!(
-            known.is_none() || order_id.is_none() || *known == order_id,
-            "two orders under one key: {known:?} and {order_id:?}"
-        );
-        *known = order_id.or(known.take());
+        self.order_ids.entry(key).or_default().extend(order_id);
     }
 
     fn pending_keys(&self) -> Vec<String> {
-        self.order_ids.iter().filter(|(_, order_id)| order_id.is_none()).map(|(key, _)| key.clone()).collect()
+        self.order_ids.iter().filter(|(_, order_ids)| order_ids.is_empty()).map(|(key, _)| key.clone()).collect()
     }
 
     /// Counts the orders that clients received, and checks that they are distinct.
@@ -80,9 +64,8 @@ async fn run_client(
             // Keys that were not retried stay pending.
             return sent;
         };
-        // 202 means that a duplicate is still running.
         let expected =
-            [201, 202].contains(&response.status.as_u16()) || (allow_errors && response.status.is_server_error());
+            response.status == 201 || asks_for_retry(&response) || (allow_errors && response.status.is_server_error());
         assert!(expected, "{response:?}");
         sent.push((key, (response.status == 201).then(|| order_id(&response))));
         progress.add_permits(1);
@@ -92,8 +75,6 @@ async fn run_client(
 struct CrashTest {
     database: TestDatabase,
     server: PostgresServer,
-    /// Whether any response may be a 5xx. Set only in the negative control.
-    allow_errors: bool,
     sent: ClientLog,
     next_key: Arc<AtomicU32>,
 }
@@ -106,7 +87,7 @@ impl CrashTest {
         };
         let server = block_in_place(|| PostgresServer::start(release)).unwrap();
         let database = TestDatabase::on(&server).await;
-        Self { database, server, allow_errors: false, sent: ClientLog::default(), next_key: Arc::default() }
+        Self { database, server, sent: ClientLog::default(), next_key: Arc::default() }
     }
 
     /// Performs `kills` kills and returns the first inconsistency.
@@ -119,7 +100,7 @@ impl CrashTest {
                 return Err(format!("after round {n}: {orders} orders, {records} records, {confirmed} confirmed"));
             }
         }
-        // Retry every key. Each must return an order that matches any earlier response.
+        // Retry every key. If it returns another order than before, there are more confirmed orders than keys.
         let (_process, address) = self.database.start().await;
         let client = Client::new(address);
         for key in self.sent.order_ids.keys().cloned().collect::<Vec<_>>() {
@@ -136,33 +117,22 @@ impl CrashTest {
         }
     }
 
-    /// Runs two processes under load. Kills the first at a fault point or a random time, and the
-    /// second shortly after.
+    /// Runs two processes under load. Kills the first at a random time, and the second shortly after.
     async fn round(&mut self, n: u32) {
         let responses_before_kill = 1 + random_byte() % 64;
-        let fatal_visit = 1 + random_byte() % 16;
         let delay = Duration::from_micros(40) * random_byte();
-
-        let point = FAULT_POINTS[n as usize % FAULT_POINTS.len()];
-        let fault = point.map(|point| format!("{point}@{fatal_visit}=kill"));
-        let second_variables = [SHORT_LEASE];
-        let mut first_variables = second_variables.to_vec();
-        if let Some(fault) = &fault {
-            first_variables.push(("ONCEKEYTEST_FAULT", fault));
-        }
         let ((mut first, first_address), (mut second, second_address)) =
-            tokio::join!(self.database.start_with(&first_variables), self.database.start_with(&second_variables));
+            tokio::join!(self.database.start(), self.database.start());
 
         let crashes_server = n % CRASH_INTERVAL == CRASH_INTERVAL - 1;
         let progress = Arc::new(Semaphore::new(0));
         let pending_keys = self.sent.pending_keys();
-        let allow_errors = crashes_server || self.allow_errors;
         let mut clients = JoinSet::new();
         for client in 0..2 * CLIENTS {
             // Each pending key goes to both processes.
             let retries = pending_keys.iter().skip(client / 2).step_by(CLIENTS).cloned().collect();
             let address = [first_address, second_address][client % 2];
-            clients.spawn(run_client(address, retries, self.next_key.clone(), progress.clone(), allow_errors));
+            clients.spawn(run_client(address, retries, self.next_key.clone(), progress.clone(), crashes_server));
         }
         drop(timeout(TEST_TIMEOUT, progress.acquire_many(responses_before_kill)).await.unwrap().unwrap());
         // Sleep so that the kill is not aligned with any event.
@@ -170,13 +140,7 @@ impl CrashTest {
         if crashes_server {
             block_in_place(|| self.server.crash()).unwrap();
         }
-        match point {
-            None => drop(first.kill9().await.unwrap()),
-            Some(point) => {
-                let status = first.wait_for_exit(TEST_TIMEOUT).await.unwrap_or_else(|error| panic!("{point}: {error}"));
-                assert!(!status.success());
-            }
-        }
+        first.kill9().await.unwrap();
         tokio::time::sleep(delay).await;
         second.kill9().await.unwrap();
         for (key, received) in clients.join_all().await.into_iter().flatten() {
@@ -194,9 +158,7 @@ fn random_byte() -> u32 {
     getrandom::u32().unwrap() % 256
 }
 
-/// Returns the number of kills. The default is enough for one round per fault point, and `cargo xtask
-/// test --full` uses 32.
-#[expect(clippy::disallowed_methods, reason = "the environment controls the test length")]
+/// Returns the number of kills. The default is enough for one crash of PostgreSQL.
 fn kills() -> u32 {
     std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(by_tier(2 * CRASH_INTERVAL, 32), |kills| kills.parse().unwrap())
 }
@@ -212,14 +174,15 @@ async fn orders_records_and_responses_agree_after_kills(backend: Backend) {
 /// Negative control: the test must fail if an order commits without its record.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_order_without_record_is_detected() {
-    const LOSE_RECORD: &str = "
-        CREATE OR REPLACE FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea)
-        RETURNS boolean LANGUAGE sql AS $$
-            DELETE FROM oncekey.idempotency_keys WHERE id = oncekey._claimed_id(claim) RETURNING true
-        $$";
-    let mut test = CrashTest { allow_errors: true, ..CrashTest::new(Backend::Postgres15).await };
-    oncekey_tower::postgres::open(&test.database.url).await.unwrap();
-    test.server.execute(test.database.url.rsplit('/').next().unwrap(), LOSE_RECORD).await.unwrap();
+    const LOSE_RECORDS: &str = "
+        CREATE FUNCTION lose_record() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN DELETE FROM oncekey.idempotency_keys WHERE id = NEW.id; RETURN NULL; END';
+        CREATE TRIGGER lose_record AFTER INSERT OR UPDATE ON oncekey.idempotency_keys
+        FOR EACH ROW WHEN (NEW.response_status = 201) EXECUTE FUNCTION public.lose_record()";
+    let mut test = CrashTest::new(Backend::Postgres15).await;
+    // The example installs oncekey's schema when it starts.
+    drop(test.database.start().await);
+    sqlx::raw_sql(LOSE_RECORDS).execute(&mut test.database.connect().await).await.unwrap();
     let error = test.run(kills()).await.unwrap_err();
     assert!(error.contains(" 0 records"), "{error}");
 }

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{Postgres, Process};
-use tokio_postgres::NoTls;
+use sqlx::{Connection as _, PgConnection};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Backend {
@@ -34,9 +34,6 @@ macro_rules! test_all_backends {
 }
 pub(crate) use test_all_backends;
 
-/// A lease for a process that a test kills, so that its claims expire soon.
-pub(crate) const SHORT_LEASE: (&str, &str) = ("LEASE_MS", "2000");
-
 #[derive(Debug, PartialEq)]
 pub(crate) struct Counts {
     pub(crate) orders: i64,
@@ -45,7 +42,7 @@ pub(crate) struct Counts {
 }
 
 pub(crate) struct TestDatabase {
-    pub(crate) url: String,
+    url: String,
 }
 
 impl TestDatabase {
@@ -62,14 +59,8 @@ impl TestDatabase {
     }
 
     pub(crate) async fn start(&self) -> (Process, SocketAddr) {
-        self.start_with(&[]).await
-    }
-
-    /// Starts the example with extra environment variables.
-    pub(crate) async fn start_with(&self, variables: &[(&str, &str)]) -> (Process, SocketAddr) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_example-orders"));
-        command.env("PORT", "0").env("LEASE_MS", "30000").env_remove("IDEMPOTENCY_TTL_HOURS");
-        command.env("DATABASE_URL", &self.url).envs(variables.iter().copied());
+        command.env("PORT", "0").env("DATABASE_URL", &self.url).env_remove("IDEMPOTENCY_TTL_HOURS");
         let process = Process::start(&mut command).unwrap();
         let line = process.stderr().wait_for("listening on http://").await.unwrap();
         let address = line.rsplit('/').next().unwrap().parse().unwrap();
@@ -80,13 +71,11 @@ impl TestDatabase {
     pub(crate) async fn committed_counts(&self) -> Counts {
         let sql = "SELECT (SELECT count(*) FROM orders), \
             (SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'completed' AND response_status = 201)";
-        let (client, connection) = tokio_postgres::connect(&self.url, NoTls).await.unwrap();
-        tokio::select! {
-            row = client.query_one(sql, &[]) => {
-                let row = row.unwrap();
-                Counts { orders: row.get(0), records: row.get(1) }
-            }
-            result = connection => panic!("the connection ended: {result:?}"),
-        }
+        let (orders, records) = sqlx::query_as(sql).fetch_one(&mut self.connect().await).await.unwrap();
+        Counts { orders, records }
+    }
+
+    pub(crate) async fn connect(&self) -> PgConnection {
+        PgConnection::connect(&self.url).await.unwrap()
     }
 }

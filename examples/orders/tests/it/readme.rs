@@ -1,10 +1,10 @@
 //! The scenarios from the README.
 
-use oncekey_testkit::{Client, TestRequest};
-use oncekey_verify::{Status, Verifier};
+use oncekey_testkit::{Client, TEST_TIMEOUT, TestRequest, wait_until};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-use crate::database::{Backend, Counts, SHORT_LEASE, TestDatabase, test_all_backends};
+use crate::database::{Backend, Counts, TestDatabase, test_all_backends};
 use crate::{TEA_ORDER, order, order_id, send_until_final};
 
 test_all_backends! {
@@ -12,8 +12,7 @@ test_all_backends! {
     validation_error_is_replayed
     concurrent_duplicates_place_one_order
     duplicates_across_processes_place_one_order
-    queued_order_survives_kill
-    example_passes_verify
+    running_order_finishes_after_sigterm
 }
 
 async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
@@ -38,6 +37,8 @@ async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
     assert_eq!((other.status.as_u16(), other.problem()), (409, Some("key-reused")));
     let keyless = client.call(&TestRequest::post("/orders").scope("acc-1").json(TEA_ORDER)).await.unwrap();
     assert_eq!((keyless.status.as_u16(), keyless.problem()), (400, Some("key-missing")));
+    let anonymous = client.call(&TestRequest::post("/orders").key("order-7").json(TEA_ORDER)).await.unwrap();
+    assert_eq!((anonymous.status.as_u16(), anonymous.problem()), (400, Some("scope-missing")));
     let other_account = send_until_final(&client, &order("acc-2", "order-7")).await;
     assert_eq!((other_account.status.as_u16(), other_account.is_replay()), (201, false), "keys are scoped by account");
 
@@ -53,72 +54,61 @@ async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
     }
 
     process.kill9().await.unwrap();
-    let (mut process, address) = database.start().await;
+    let (_process, address) = database.start().await;
     let client = Client::new(address);
     let after_restart = send_until_final(&client, &order("acc-1", "order-7")).await;
     assert_eq!((after_restart.is_replay(), &after_restart.body), (true, &first.body));
     assert_eq!(database.committed_counts().await, Counts { orders: 2, records: 2 });
-    process.terminate().unwrap();
-    assert!(process.wait_for_exit(oncekey_testkit::TEST_TIMEOUT).await.unwrap().success());
 }
 
-async fn queued_order_survives_kill(backend: Backend) {
+async fn running_order_finishes_after_sigterm(backend: Backend) {
+    const WAITING: &str = "SELECT FROM pg_locks WHERE relation = 'orders'::regclass AND NOT granted \
+        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
     let database = TestDatabase::new(backend).await;
-    // The fault keeps this process from placing the order. Without the `fault-points` feature, the
-    // test relies on the order's two-second delay.
-    let (mut process, address) = database.start_with(&[SHORT_LEASE, ("ONCEKEYTEST_FAULT", "before_send@1=hang")]).await;
-    let client = Client::new(address);
-    let order =
-        TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA_ORDER.replace("tea", "made-to-order"));
-    let order = order.header("prefer", "respond-async");
-    let accepted = client.call(&order).await.unwrap();
-    assert_eq!(accepted.status, 202);
-    assert_eq!(accepted.json()["status"], "processing");
-    let path = format!("/orders/{}", accepted.json()["operation_id"].as_str().unwrap());
-    let lookup = TestRequest::get(&path).scope("acc-1");
-    assert_eq!(client.call(&lookup).await.unwrap().json()["status"], "processing");
-    assert_eq!(client.call(&TestRequest::get(&path).scope("acc-2")).await.unwrap().status, 404);
-    assert_eq!(client.call(&order).await.unwrap().json(), accepted.json(), "a retry gets the same operation ID");
+    let (mut process, address) = database.start().await;
+    let mut lock_holder = database.connect().await;
+    sqlx::raw_sql("BEGIN; LOCK TABLE orders").execute(&mut lock_holder).await.unwrap();
 
-    process.kill9().await.unwrap();
-    let (_process, address) = database.start().await;
-    let client = Client::new(address);
-    let long_poll = TestRequest::get(accepted.header("location").unwrap()).scope("acc-1").header("prefer", "wait=60");
-    assert_eq!(client.call(&long_poll).await.unwrap().json()["status"], "completed");
-    let placed = client.call(&lookup).await.unwrap().json();
-    let last = client.call(&order).await.unwrap();
-    assert_eq!(last.status, 201);
-    assert!(last.is_replay());
-    assert_eq!(last.json(), placed);
-    assert_eq!(database.committed_counts().await, Counts { orders: 1, records: 1 });
+    let terminate = async {
+        let is_waiting = async || sqlx::query(WAITING).fetch_optional(&mut database.connect().await).await.unwrap();
+        wait_until("the order to wait for the lock", is_waiting).await;
+        process.terminate().unwrap();
+        wait_until("the listener to close", async || TcpStream::connect(address).await.err()).await;
+        sqlx::raw_sql("COMMIT").execute(&mut lock_holder).await.unwrap();
+    };
+    let (client, request) = (Client::new(address), order("acc-1", "order-7"));
+    let (response, ()) = tokio::join!(client.call(&request), terminate);
+    assert_eq!(response.unwrap().status, 201);
+    assert!(process.wait_for_exit(TEST_TIMEOUT).await.unwrap().success());
 }
 
 async fn validation_error_is_replayed(backend: Backend) {
     let database = TestDatabase::new(backend).await;
     let (_process, address) = database.start().await;
     let client = Client::new(address);
+    // A body that axum rejects never reaches the transaction, so its response is not recorded.
     let orders = [
-        (201, r#"{"items":[{"sku":"tea","qty":2}],"amount":"0.01","currency":"EUR"}"#),
-        (201, r#"{"items":[{"sku":"tea","qty":2}],"amount":123456789012345.67,"currency":"EUR"}"#),
-        (422, r#"{"items":[],"amount":12.50,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":0}],"amount":12.50,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":-1}],"amount":12.50,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":-1,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":0.00,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":1e3,"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":[1],"currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":"","currency":"EUR"}"#),
-        (422, r#"{"items":[{"sku":"tea","qty":2}],"amount":12.50,"currency":"euro"}"#),
-        (422, r#"{"amount":12.50,"currency":"EUR"}"#),
-        (400, r#"{"items":"#),
+        (201, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":"0.01","currency":"EUR"}"#),
+        (201, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":123456789012345.67,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[],"amount":12.50,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":0}],"amount":12.50,"currency":"EUR"}"#),
+        (422, false, r#"{"items":[{"sku":"tea","qty":-1}],"amount":12.50,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":-1,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":0.00,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":1e3,"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":[1],"currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":"","currency":"EUR"}"#),
+        (422, true, r#"{"items":[{"sku":"tea","qty":2}],"amount":12.50,"currency":"euro"}"#),
+        (422, false, r#"{"amount":12.50,"currency":"EUR"}"#),
+        (400, false, r#"{"items":"#),
     ];
-    for (n, (status, order)) in orders.into_iter().enumerate() {
+    for (n, (status, is_recorded, order)) in orders.into_iter().enumerate() {
         let request = TestRequest::post("/orders").scope("acc-1").key(&format!("order-{n}")).json(order);
         let first = client.call(&request).await.unwrap();
         assert_eq!((first.status.as_u16(), first.is_replay()), (status, false), "{order}");
         let retry = client.call(&request).await.unwrap();
         assert_eq!(retry.status, first.status, "{order}");
-        assert!(retry.is_replay(), "{order}");
+        assert_eq!(retry.is_replay(), is_recorded, "{order}");
         assert_eq!(retry.body, first.body, "{order}");
     }
     assert_eq!(database.committed_counts().await, Counts { orders: 2, records: 2 });
@@ -158,11 +148,4 @@ async fn duplicates_across_processes_place_one_order(backend: Backend) {
     }
     assert!(responses.iter().all(|ids| ids.len() == 2 && ids[0] == ids[1]), "{responses:?}");
     assert_eq!(database.committed_counts().await, Counts { orders: 40, records: 40 });
-}
-
-async fn example_passes_verify(backend: Backend) {
-    let database = TestDatabase::new(backend).await;
-    let (_process, address) = database.start().await;
-    let report = Verifier::builder(format!("http://{address}/orders")).build().unwrap().run().await;
-    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
 }

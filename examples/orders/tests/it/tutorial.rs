@@ -1,7 +1,5 @@
 //! Follows the tutorial: runs its commands in one shell, and compares their output.
 
-#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
-
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
@@ -44,7 +42,7 @@ fn is_as_printed(output: &str, printed: &str) -> bool {
 
 #[test]
 fn tutorial_shows_this_program() {
-    assert_eq!(samples("rust"), [include_str!("../src/main.rs")]);
+    assert_eq!(samples("rust"), [include_str!("../../src/bin/shop.rs")]);
 }
 
 #[tokio::test]
