@@ -71,7 +71,7 @@ enum Scenario {
     Instructions,
     /// Throughput, CPU and storage of first executions, compared with the baseline.
     Baseline,
-    /// Throughput, CPU and memory of the tower layer, compared with a handwritten table in axum and sqlx.
+    /// Throughput, CPU and memory of the Rust library and the tower layer, compared with a handwritten table.
     Layer,
     /// The latency, CPU and storage that the gateway and the Python package add at a moderate load.
     Latency,

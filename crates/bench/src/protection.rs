@@ -15,6 +15,17 @@ const AT_MOST_ONCE: &str = "handwritten-at-most-once";
 
 pub(crate) const NONE: Protection = Protection { name: "None", keys: "none", compared_with: None };
 
+/// The variants of the axum application.
+pub(crate) const AXUM: [Protection; 6] = [
+    NONE,
+    Protection { name: "Handwritten table, transactional", keys: TRANSACTIONAL, compared_with: None },
+    Protection { name: "**Library**", keys: "library", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "**Layer, transactional**", keys: "transactional", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "Handwritten table, at-most-once", keys: AT_MOST_ONCE, compared_with: None },
+    Protection { name: "**Layer, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
+];
+
+/// The variants that all Python applications have.
 pub(crate) const HANDWRITTEN_AND_ONCEKEY: [Protection; 4] = [
     Protection { name: "Handwritten table, transactional", keys: TRANSACTIONAL, compared_with: None },
     Protection { name: "**oncekey, transactional**", keys: "transactional", compared_with: Some(TRANSACTIONAL) },

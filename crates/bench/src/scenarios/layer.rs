@@ -1,4 +1,4 @@
-//! Compares the tower layer with a handwritten table of keys, in the axum application in `apps/axum`.
+//! Compares the Rust library and the tower layer with a handwritten table of keys, in the axum application in `apps/axum`.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -8,7 +8,7 @@ use oncekey_testkit::PostgresServer;
 use crate::compare::{Comparison, Config, Sample, Workload};
 use crate::database::{Database, POSTGRES_DATABASE, Store};
 use crate::format::{bytes, integer};
-use crate::protection::{HANDWRITTEN_AND_ONCEKEY, NONE, Protection};
+use crate::protection::{AXUM, NONE, Protection};
 use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
@@ -25,10 +25,9 @@ const NEXT_TRANSACTION_ID: &str = "SELECT pg_snapshot_xmax(pg_current_snapshot()
 
 pub(crate) async fn run(config: Config) -> Result<Report> {
     let program = workspace::build(&["--package", APPLICATION])?.join(APPLICATION);
-    let protections: Vec<_> = [NONE].into_iter().chain(HANDWRITTEN_AND_ONCEKEY).collect();
     let mut targets = Vec::new();
     let mut first_transactions = Vec::new();
-    for &Protection { keys, .. } in &protections {
+    for Protection { keys, .. } in AXUM {
         let database = Database::start(Store::Postgres)?;
         let server =
             Server::start(Command::new(&program).args([&database.url(), &POOL_SIZE.to_string(), keys])).await?;
@@ -49,7 +48,7 @@ pub(crate) async fn run(config: Config) -> Result<Report> {
          |---|---:|---:|---:|---:|---:|---:|\n",
         comparison.method(),
     );
-    for ((protection, (_, target)), first_transaction) in protections.iter().zip(&targets).zip(first_transactions) {
+    for ((protection, (_, target)), first_transaction) in AXUM.iter().zip(&targets).zip(first_transactions) {
         let Protection { name, keys, compared_with } = *protection;
         let (series, postgres) = (comparison.get(keys), target.database.postgres()?);
         let Sample { per_second, cpu, database_cpu, requests, .. } = series.median();

@@ -1,6 +1,7 @@
 //! An orders API on axum and sqlx. Its arguments are a database URL, a pool size, and what protects its orders:
 //!
 //! - `none`;
+//! - `library`, the crate `oncekey`;
 //! - `transactional` or `at-most-once`, the modes of the layer;
 //! - `handwritten-transactional` or `handwritten-at-most-once`, a table of keys with the same guarantee.
 //!
@@ -14,6 +15,7 @@ mod orders;
 use axum::Router;
 use axum::routing::post;
 use axum::serve::ListenerExt as _;
+use oncekey::Once;
 use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use sqlx::postgres::PgPoolOptions;
 use tokio::net::TcpListener;
@@ -28,6 +30,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let (handler, route) = match keys.as_str() {
         "none" => (post(orders::create), None),
+        "library" => {
+            let once = Once::new(pool.clone());
+            once.install().await?;
+            (post(orders::create_once).with_state(once), None)
+        }
         "at-most-once" => (post(orders::create), Some(Route::post("/orders"))),
         "transactional" => (post(orders::create_with_claim), Some(Route::post("/orders").transactional())),
         "handwritten-at-most-once" => (post(handwritten::at_most_once), None),

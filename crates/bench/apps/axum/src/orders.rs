@@ -3,10 +3,12 @@
 use std::fmt::Display;
 
 use axum::body::{Body, Bytes};
-use axum::extract::{FromRequest, Request, State};
+use axum::extract::{Extension, FromRequest, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use oncekey_tower::postgres::Claim;
+use oncekey::Once;
+use oncekey::axum::Idempotent;
+use oncekey_tower::Attempt;
 use serde::{Deserialize, Serialize};
 use sqlx::{Connection as _, PgConnection, PgPool};
 
@@ -119,15 +121,25 @@ pub(crate) async fn create(State(pool): State<PgPool>, request: OrderRequest) ->
     request.commit(&mut *pool.acquire().await?).await
 }
 
+/// The handler of the library.
+pub(crate) async fn create_once(State(once): State<Once<PgPool>>, request: Idempotent<OrderRequest>) -> Response {
+    let account = request.account.clone();
+    request.run(&once, account, async |transaction, request| request.insert(transaction).await).await
+}
+
 /// The handler of the layer's transactional route.
 pub(crate) async fn create_with_claim(
     State(pool): State<PgPool>,
-    claim: Claim,
+    Extension(attempt): Extension<Attempt>,
     request: OrderRequest,
-) -> Result<Response, Error> {
+) -> Result<Reply, Error> {
+    const COMPLETE: &str = "SELECT oncekey.complete($1, $2, \
+        jsonb_build_object('Content-Type', 'application/json', 'Location', $3), $4)";
+    let claim = attempt.claim_header().ok_or("the route is not transactional")?;
     let mut transaction = pool.begin().await?;
     let reply = request.insert(&mut transaction).await?;
-    let response = claim.complete(&mut transaction, reply.into_response()).await?;
+    let complete = sqlx::query(COMPLETE).bind(claim.to_str()?).bind(i32::from(reply.status.as_u16()));
+    complete.bind(&reply.location).bind(&reply.body).execute(&mut *transaction).await?;
     transaction.commit().await?;
-    Ok(response)
+    Ok(reply)
 }
