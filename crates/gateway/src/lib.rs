@@ -1,7 +1,7 @@
 //! The `oncekey` command: a reverse proxy that executes each operation once, and its operator commands.
 //!
 //! This library serves the binary and its tests, and has no stable interface. To protect a Rust
-//! service, use the `oncekey` crate.
+//! service, use the `oncekey` or the `oncekey-tower` crate.
 //!
 //! [`cli`] parses the arguments, [`config`] loads the settings, and `lifecycle` starts, reloads and
 //! drains the gateway. A request then passes through:

@@ -61,8 +61,8 @@ impl PostgresStore {
     /// [`SchemaError`](crate::SchemaError) source if the schema is missing or incompatible. Returns
     /// `NotApplied` if the server is unreachable.
     pub async fn open(options: PostgresOptions) -> Result<Self, StoreError> {
-        let (namespace, sql_schema) = (options.namespace.clone(), Some(options.schema.clone()));
-        let info = StoreInfo { namespace, location: options.redacted_url(), sql_schema };
+        let namespace = options.namespace.clone();
+        let info = StoreInfo { namespace, location: options.redacted_url(), has_sql_interface: true };
         // Three connections are set aside: two for claims and outcomes, and one for scans.
         let lookup_count = options.connections.saturating_sub(3).max(1);
         let server = Server::new(options).map_err(PgError::into_open_error)?;

@@ -45,8 +45,11 @@ impl RedisStore {
     /// Returns `NotApplied` if no master is available, and `Misconfigured` if the credentials,
     /// certificate file or layout version are invalid.
     pub async fn open(options: RedisOptions) -> Result<Self, StoreError> {
-        let info =
-            StoreInfo { namespace: options.keys.namespace().clone(), location: options.location(), sql_schema: None };
+        let info = StoreInfo {
+            namespace: options.keys.namespace().clone(),
+            location: options.location(),
+            has_sql_interface: false,
+        };
         let client = Arc::new(RedisClient::new(options)?);
         schema::check(&client).await?;
         let mut tasks = JoinSet::new();

@@ -59,7 +59,7 @@ impl SqliteStore {
         let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1)?;
         let writer = Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?;
         let location = format!("sqlite:{}", database.path.display());
-        let info = StoreInfo { namespace: options.namespace, location, sql_schema: None };
+        let info = StoreInfo { namespace: options.namespace, location, has_sql_interface: false };
         Ok(Self { lookups, scans, writer, clock, database, info, commits })
     }
 

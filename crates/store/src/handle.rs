@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, Histogram, counter, histogram};
-use oncekey_core::sql::Schema;
 use oncekey_core::{Event, Namespace, OperationId, OwnerId, RecordedResponse, Scope, State, Timestamp, Token};
 use tokio::time::Instant;
 
@@ -161,14 +160,9 @@ impl StoreHandle {
         self.0.cipher.is_some()
     }
 
-    /// Returns the PostgreSQL schema of the SQL interface, if the store has one.
-    pub fn sql_schema(&self) -> Option<&Schema> {
-        self.0.store.info().sql_schema.as_ref()
-    }
-
     /// Returns whether applications can call `oncekey.complete`. It cannot write encrypted records.
     pub fn supports_sql_completion(&self) -> bool {
-        self.sql_schema().is_some() && !self.is_encrypted()
+        self.0.store.info().has_sql_interface && !self.is_encrypted()
     }
 
     /// See [`Store::claim`]. Fails with `Misconfigured` for a claim in another namespace.

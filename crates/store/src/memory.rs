@@ -30,7 +30,8 @@ impl MemoryStore {
     /// Creates an empty store that uses `clock`.
     #[doc(hidden)]
     pub fn new(clock: Arc<dyn Clock>) -> Self {
-        let info = StoreInfo { namespace: Namespace::default(), location: "memory".to_owned(), sql_schema: None };
+        let info =
+            StoreInfo { namespace: Namespace::default(), location: "memory".to_owned(), has_sql_interface: false };
         Self { clock, info, table: Mutex::default() }
     }
 

@@ -4,7 +4,6 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::sql::Schema;
 use oncekey_core::{Namespace, OperationId, OwnerId, Scope, State, Timestamp, Token};
 
 use crate::audit::{AuditEntry, AuditFilter, AuditPage};
@@ -153,8 +152,8 @@ pub struct StoreInfo {
     pub namespace: Namespace,
     /// The store's type and location for display, without credentials.
     pub location: String,
-    /// The PostgreSQL schema of the SQL interface, if the store has one.
-    pub sql_schema: Option<Schema>,
+    /// Whether the store has the SQL functions that applications call, such as `oncekey.complete`.
+    pub has_sql_interface: bool,
 }
 
 /// A compare-and-set of one record.

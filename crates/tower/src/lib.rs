@@ -1,15 +1,19 @@
-//! Executes each operation once.
+//! A tower layer that executes each operation once.
 //!
 //! A client that receives no response cannot know whether its request took effect, so retrying
 //! risks a duplicate. With oncekey, the client sends the same `Idempotency-Key` header on every
 //! attempt. The first request executes and retries receive the recorded response, even after a
 //! crash, disconnect or timeout.
 //!
+//! If a handler writes only to PostgreSQL, use the crate `oncekey` instead. It is smaller, and frees a key at once
+//! after a crash. This layer is for handlers with other effects, such as a payment, and for other stores.
+//!
 //! ```no_run
 //! use std::time::Duration;
 //!
 //! use axum::{Router, routing::post};
 //! use oncekey_tower::{MemoryStore, Oncekey, Route, ScopeExtractor};
+//! use tokio::signal::unix::{SignalKind, signal};
 //!
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -20,8 +24,11 @@
 //!     let app = Router::new().route("/orders", post(async || "order 1")).layer(oncekey.layer());
 //!
 //!     let listener = tokio::net::TcpListener::bind("127.0.0.1:3000").await?;
-//!     let signal = async { _ = tokio::signal::ctrl_c().await };
-//!     axum::serve(listener, app).with_graceful_shutdown(signal).await?;
+//!     let mut sigterm = signal(SignalKind::terminate())?;
+//!     let stop = async move {
+//!         tokio::select! { _ = sigterm.recv() => {}, _ = tokio::signal::ctrl_c() => {} }
+//!     };
+//!     axum::serve(listener, app).with_graceful_shutdown(stop).await?;
 //!     oncekey.shutdown().await;
 //!     Ok(())
 //! }
@@ -64,12 +71,13 @@
 //!   holds the operation ID and the attempt number.
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
 //! - On a transactional route, the handler commits its rows and its response in one PostgreSQL
-//!   transaction, so a crash leaves no unknown outcome. Queue consumers can do the same without HTTP.
-//!   See the `postgres` module.
+//!   transaction, so a crash leaves no unknown outcome. See [`Route::transactional`].
 //!
 //! # Caveats
 //!
 //! - Authenticate requests before this layer. A replay does not reach the inner service.
+//! - The handler of a keyed request runs in its own task. Task-local values from outer middleware do not
+//!   reach it, and only a timeout inside this layer can stop it.
 //! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
 //!   1 MiB is delivered but not stored. A transactional route refuses such a body before the commit.
 //! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
@@ -88,11 +96,10 @@
 //!
 //! # Features
 //!
-//! - `axum` (default): extractors, and the full path inside nested axum routers. Without it, the
+//! - `axum` (default): the full path inside nested routers of axum 0.8. Without it, the
 //!   layer matches and fingerprints only the path after the router's prefix.
-//! - `sqlite`: the embedded store.
-//! - `postgres`: a store shared by multiple nodes, transactional routes and queue consumers.
-//! - `sqlx`: `postgres`, and support for sqlx's transactions. Other libraries need no feature.
+//! - `sqlite`: the embedded store. It cannot be combined with sqlx 0.8, which links another SQLite.
+//! - `postgres`: a store shared by multiple nodes, and transactional routes.
 //! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
 //! - `aws-lc-rs`: the cryptography for TLS to PostgreSQL and Redis. Leave it off if your application has another
 //!   rustls provider, such as `ring`, and install that as the process's default before you open a store.
@@ -138,7 +145,7 @@ pub mod policy {
     pub use oncekey_core::{KeyFormat, KeySource, KeySourceError, Recipe};
 }
 
-/// What the gateway needs besides the library's API. Like every hidden item, it may change in any release.
+/// What the gateway needs besides the layer's API. Like every hidden item, it may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::engine::*;
@@ -161,11 +168,7 @@ pub mod redis;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
 
-/// Compiles the examples in the user guide.
-#[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]
-mod guide {
-    #[doc = include_str!("../../../README.md")]
-    mod readme {}
-    #[doc = include_str!("../../../docs/library/README.md")]
-    mod library {}
-}
+/// Compiles the examples in the layer's guide.
+#[cfg(all(doctest, feature = "axum", feature = "postgres"))]
+#[doc = include_str!("../../../docs/library/layer.md")]
+mod guide {}

@@ -1,27 +1,12 @@
-//! The PostgreSQL store, and transactions that commit exactly once for each key.
-//!
-//! oncekey can record a response in your own transaction, so that your rows and the response commit together or
-//! not at all. You begin and commit that transaction as usual, with any library that has a [`Transaction`].
-//!
-//! - The handler of a [transactional route](crate::Route::transactional) takes a [`Claim`] from the request.
-//! - A queue consumer, or any other code without the layer, calls [`Operation::claim`].
-
-mod claim;
-mod error;
-mod operation;
-mod transaction;
+//! The PostgreSQL store, which several hosts can share, and which [transactional routes](crate::Route::transactional) need.
 
 use std::sync::Arc;
 
-pub use claim::Claim;
-pub use error::Error;
 pub use oncekey_core::sql::{InvalidSchema, Schema};
 pub use oncekey_postgres::{
     MigrationReport, PostgresOptions, PostgresStore, SchemaError, UrlError, migrate, migration_sql,
 };
 use oncekey_store::StoreError;
-pub use operation::{ClaimResult, Operation, OperationClaim};
-pub use transaction::Transaction;
 
 /// Creates or migrates the tables and opens the store.
 ///

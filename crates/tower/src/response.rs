@@ -62,12 +62,6 @@ pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
     HeaderValue::try_from(text.to_string()).expect("IDs, numbers and URIs are valid header values")
 }
 
-/// A response extension, on a redirect that the handler has recorded in its transaction. Like a 2xx, such a redirect
-/// must not reach the client unless that transaction has committed.
-#[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "postgres"), allow(dead_code, reason = "only `Claim::complete` adds it"))]
-pub(crate) struct ClaimsSuccess;
-
 /// Builds the response for the request that executed.
 pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -> Response<ResponseBody> {
     // For a buffered body, the server sets `Content-Length` and `trailers::announce` sets `Trailer`.

@@ -254,8 +254,8 @@ impl Route {
     }
 
     /// Lets the handler commit its response together with its rows, in its own PostgreSQL transaction.
-    /// The handler calls `oncekey_tower::postgres::Claim::complete`, or passes the `Oncekey-Claim` request header
-    /// to the SQL function `oncekey.complete`. This is the gateway's `transactional = true`.
+    /// The handler passes [`Attempt::claim_header`](crate::Attempt::claim_header) to the SQL function
+    /// `oncekey.complete`. This is the gateway's `transactional = true`.
     ///
     /// It implies [`require_key`](Self::require_key) and needs an unencrypted PostgreSQL store. It cannot be
     /// combined with shadow mode, failing open, `stream` or `trust_outcome`.

@@ -14,7 +14,7 @@ use crate::config::diagnostic::ConfigSource;
 use crate::config::layers::{Entry, Layer, Layers};
 use crate::config::settings::RouteSettings;
 
-/// Returns a profile's settings. `Route::profile` is the equivalent for the library.
+/// Returns a profile's settings. `Route::profile` is the equivalent for the layer.
 fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
     let empty_list = || Value::Array(Vec::new());
     let values: Vec<(_, Value)> = match profile {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::sql::Schema;
 use oncekey_core::{OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
@@ -23,7 +22,7 @@ impl UnopenedStore {
             namespace: settings.namespace.clone(),
             location: settings.store.to_string(),
             // Transactional routes require a schema. They never use it without a claim.
-            sql_schema: matches!(settings.store, StoreUrl::Postgres(_)).then(Schema::default),
+            has_sql_interface: matches!(settings.store, StoreUrl::Postgres(_)),
         })
     }
 }

@@ -11,7 +11,7 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// The functions that applications and our own libraries call.
-const FUNCTIONS: [&str; 22] = [
+const FUNCTIONS: [&str; 21] = [
     "claim",
     "_claim_new",
     "_lookup",
@@ -20,7 +20,6 @@ const FUNCTIONS: [&str; 22] = [
     "complete",
     "complete_text",
     "_complete_raw",
-    "_complete_attempt",
     "_complete_any_attempt",
     "_bind_step",
     "finish",

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use http::HeaderValue;
 use oncekey_core::policy::Policy;
-use oncekey_core::sql::Schema;
 use oncekey_core::{Identity, OperationId, State, Token, claim_header};
 use oncekey_store::fault;
 
@@ -73,22 +72,24 @@ impl Attempt {
     pub fn derive_key(&self, name: &str) -> String {
         self.id.derive_key(self.identity.scope().value(), name)
     }
-}
 
-#[doc(hidden)]
-impl Attempt {
-    /// Returns the claim to pass to `oncekey.complete`, or `None` if the route is not transactional.
+    /// Returns the claim of a [transactional route](crate::Route::transactional), or `None` on any other route.
+    ///
+    /// Pass it to the SQL function `oncekey.complete` or `oncekey.complete_text` as the last statement of your
+    /// transaction. Then commit, and send the same response. The function fails if another attempt has taken over the
+    /// key, so that only one attempt can commit (protocol rule X2).
+    ///
+    /// The value is ASCII, and the request header `Oncekey-Claim` has it too. Do not log it, because it allows its
+    /// holder to record a response.
     pub fn claim_header(&self) -> Option<HeaderValue> {
         let encode =
             || claim_header::encode(self.id, self.token, &self.policy.recording, self.request_digest.as_deref());
         self.policy.transactional.then(encode)
     }
+}
 
-    /// Returns the PostgreSQL schema that holds the record, or `None` for any other store.
-    pub fn sql_schema(&self) -> Option<&Schema> {
-        self.lease.store.sql_schema()
-    }
-
+#[doc(hidden)]
+impl Attempt {
     /// Returns whether the engine has finished recording the outcome. A streamed response may continue after that.
     pub fn is_settled(&self) -> bool {
         self.flight.strong_count() == 0

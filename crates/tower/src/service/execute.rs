@@ -31,9 +31,7 @@ use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecute
 use crate::future::{pin_in_place, with_deadline};
 use crate::request::redirect::{self, SentRequest};
 use crate::request::{BufferedRequest, jsonrpc};
-use crate::response::{
-    ClaimsSuccess, OPERATION_ID, REDIRECT_NOTE, REQUEST_DIGEST, grpc, header_value, original_response,
-};
+use crate::response::{OPERATION_ID, REDIRECT_NOTE, REQUEST_DIGEST, grpc, header_value, original_response};
 use crate::service::{InnerService, MatchedRoute};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
@@ -129,7 +127,6 @@ impl<S: InnerService> Executor<S> {
             tracing::warn!(operation = %identity.id(), %error, "ignoring invalid Oncekey-Outcome header");
             None
         });
-        let declared = head.extensions.remove::<ClaimsSuccess>().map(|_| ResponseClass::Completed).or(declared);
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
         let is_redirect = moves_request(head.status) && route.policy.recording.listed_class(head.status).is_none();

@@ -1,4 +1,4 @@
-//! Tests of the library.
+//! Tests of the layer and its engine.
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
@@ -7,7 +7,7 @@ mod engine;
 mod layer;
 #[cfg(all(feature = "encryption", feature = "postgres", feature = "redis", feature = "sqlite"))]
 mod model;
-#[cfg(all(feature = "axum", feature = "sqlx"))]
+#[cfg(all(feature = "axum", feature = "postgres"))]
 mod postgres;
 
 #[cfg(feature = "sqlite")]

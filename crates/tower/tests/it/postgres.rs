@@ -1,25 +1,25 @@
-//! Claims in the transactions of an application, on a real PostgreSQL server.
+//! Transactional routes, whose handlers call `oncekey.complete_text` on a real PostgreSQL server.
 
 mod migrations;
-mod operations;
-mod routes;
 
 use std::sync::Arc;
 
-use axum::Router;
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use axum::routing::post;
+use axum::{Extension, Router};
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest, wait_until};
-use oncekey_tower::postgres::{Claim, Error};
-use oncekey_tower::{Oncekey, Route, ScopeExtractor};
-use sqlx::PgPool;
+use oncekey_tower::{Attempt, Oncekey, Route, ScopeExtractor};
 use sqlx::postgres::PgPoolOptions;
+use sqlx::{PgConnection, PgPool};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
+use tower::ServiceExt as _;
 
 const POOL_SIZE: u32 = 5;
 const DUPLICATES: u32 = 500;
@@ -31,21 +31,28 @@ struct Signals {
     resume: Semaphore,
 }
 
+/// Records an empty 201 in the transaction.
+async fn complete(transaction: &mut PgConnection, attempt: &Attempt) -> sqlx::Result<()> {
+    let claim = attempt.claim_header().unwrap();
+    let call = sqlx::query("SELECT oncekey.complete_text($1, 201, '{}', '')").bind(claim.to_str().unwrap());
+    call.execute(transaction).await.map(drop)
+}
+
 /// The item `slow` blocks until the test signals `resume`.
 async fn create_order(
     State((pool, signals)): State<(PgPool, Arc<Signals>)>,
-    claim: Claim,
+    Extension(attempt): Extension<Attempt>,
     item: String,
-) -> Result<Response, Error> {
-    let mut transaction = pool.begin().await?;
-    sqlx::query("INSERT INTO orders VALUES ($1)").bind(&item).execute(&mut *transaction).await?;
+) -> StatusCode {
+    let mut transaction = pool.begin().await.unwrap();
+    sqlx::query("INSERT INTO orders VALUES ($1)").bind(&item).execute(&mut *transaction).await.unwrap();
     if item == "slow" {
         signals.executing.add_permits(1);
         signals.resume.acquire().await.unwrap().forget();
     }
-    let response = claim.complete(&mut transaction, StatusCode::CREATED.into_response()).await?;
-    transaction.commit().await?;
-    Ok(response)
+    complete(&mut transaction, &attempt).await.unwrap();
+    transaction.commit().await.unwrap();
+    StatusCode::CREATED
 }
 
 fn order(account: &str, item: String) -> TestRequest {
@@ -114,5 +121,56 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     assert_eq!(signals.executing.available_permits(), 0, "executed once");
     let check = "DO $$ BEGIN ASSERT (SELECT count(*) FROM orders WHERE item = 'slow') = 1; END $$";
     server.execute(&database, check).await.unwrap();
+    oncekey.shutdown().await;
+}
+
+/// Inserts an order, and then ends in the way that the item names.
+async fn end_as_named(pool: &PgPool, attempt: &Attempt, item: &str) -> sqlx::Result<StatusCode> {
+    let mut transaction = pool.begin().await?;
+    for _ in 0..if item == "failed-commit" { 2 } else { 1 } {
+        sqlx::query("INSERT INTO orders VALUES ($1)").bind(item).execute(&mut *transaction).await?;
+    }
+    if item == "rejected" {
+        return Ok(StatusCode::CONFLICT);
+    }
+    if attempt.claim_header().is_some() {
+        complete(&mut transaction, attempt).await?;
+    }
+    if item != "forgotten-commit" {
+        transaction.commit().await?;
+    }
+    Ok(StatusCode::CREATED)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_and_response_commit_together_or_not_at_all() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+    let pool = PgPool::connect(&url).await.unwrap();
+    // The unique constraint is checked only by `COMMIT`.
+    sqlx::raw_sql("CREATE TABLE orders (item TEXT UNIQUE DEFERRABLE INITIALLY DEFERRED)").execute(&pool).await.unwrap();
+    let store = oncekey_tower::postgres::open(&url).await.unwrap();
+    let builder = Oncekey::builder(store, ScopeExtractor::authorization());
+    let oncekey = builder.route(Route::post("/orders").transactional()).route(Route::all()).build().await.unwrap();
+    let handler = async |State(pool): State<PgPool>, Extension(attempt): Extension<Attempt>, item: String| {
+        end_as_named(&pool, &attempt, &item).await.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+    };
+    let app = Router::new().route("/{path}", post(handler)).with_state(pool.clone()).layer(oncekey.layer());
+
+    for (path, item, status, is_recorded, rows) in [
+        ("/orders", "tea", 201, true, 1),
+        ("/orders", "rejected", 409, true, 0),
+        ("/orders", "forgotten-commit", 504, false, 0),
+        ("/orders", "failed-commit", 500, false, 0),
+        ("/at-most-once", "no-claim", 201, true, 1),
+    ] {
+        for is_retry in [false, true] {
+            let request = Request::post(path).header("Idempotency-Key", item).header("Authorization", "Bearer a");
+            let response = app.clone().oneshot(request.body(Body::from(item)).unwrap()).await.unwrap();
+            let is_replay = response.headers().contains_key("Idempotent-Replayed");
+            assert_eq!((response.status().as_u16(), is_replay), (status, is_retry && is_recorded), "{item}");
+        }
+        let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM orders WHERE item = $1").bind(item);
+        assert_eq!(count.fetch_one(&pool).await.unwrap(), rows, "{item}");
+    }
     oncekey.shutdown().await;
 }

@@ -69,26 +69,6 @@ BEGIN
 END
 $$;
 
--- Records an encoded response for the claim of a gateway or of the Rust layer. Returns false if the claim is no
--- longer current. The layer calls this directly, because `core` encodes a response for less.
-CREATE FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea) RETURNS boolean
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
-#variable_conflict use_variable
-DECLARE
-    id uuid := left(claim, 32)::uuid;
-    finished timestamptz := clock_timestamp();
-BEGIN
-    -- The row lock orders this update and a gateway's write that ends the attempt.
-    UPDATE oncekey.idempotency_keys AS k
-    SET state = 'completed', completed_at = finished, cause = NULL,
-        expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_head = head, response_body = body
-    WHERE k.id = id AND k.transactional AND k.state = 'processing'
-        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
-    RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
-END
-$$;
-
 -- Aborts a transaction whose claim could not be completed, so that its writes cannot commit without a record.
 CREATE FUNCTION oncekey._reject_claim() RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
@@ -104,6 +84,8 @@ CREATE FUNCTION oncekey._complete_for_gateway(claim text, status integer, header
 RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 DECLARE
+    id uuid := left(claim, 32)::uuid;
+    finished timestamptz := clock_timestamp();
     header_lines text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
 BEGIN
     IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
@@ -116,7 +98,14 @@ BEGIN
     IF split_part(claim, ':', 5) <> '' THEN
         header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
     END IF;
-    RETURN oncekey._complete_attempt(claim, status, oncekey._encode_head(status, header_lines, body), body);
+    -- The row lock orders this update and a gateway's write that ends the attempt.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
+    RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
 END
 $$;
 
@@ -232,7 +221,7 @@ END
 $$;
 
 REVOKE ALL ON FUNCTION
-    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_raw, oncekey._complete_attempt,
+    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_raw,
     oncekey._reject_claim, oncekey._complete_for_gateway,
     oncekey._complete, oncekey.complete, oncekey.complete_text, oncekey.finish, oncekey.release
 FROM PUBLIC;
