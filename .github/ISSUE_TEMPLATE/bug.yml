@@ -15,7 +15,8 @@ body:
         - Python package with Django
         - Python package without a framework
         - Gateway
-        - Rust library
+        - Rust library (oncekey)
+        - Tower layer (oncekey-tower)
         - SQL interface
         - Documentation
     validations:

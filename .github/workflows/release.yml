@@ -32,8 +32,8 @@ jobs:
           fi
       - run: .ci/run
 
-  # Only the `oncekey` crate promises an API. That includes the types that it takes from the other crates, which the
-  # tool does not follow. So those crates are checked too, and a finding in them is a matter for review.
+  # Only `oncekey` and `oncekey-tower` promise an API. That includes the types that they take from the other crates,
+  # which the tool does not follow. So those crates are checked too, and a finding in them is a matter for review.
   semver:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
@@ -47,12 +47,12 @@ jobs:
         id: earlier
         run: |
           echo "exists=$(git tag --list 'v*' --no-contains HEAD | head -1)" >> "$GITHUB_OUTPUT"
-      - name: Check that the version number allows the library's changes
+      - name: Check that the version number allows the libraries' changes
         if: steps.earlier.outputs.exists != ''
         run: |
           cargo install --locked cargo-semver-checks@0.51.0
-          cargo semver-checks --package oncekey --all-features
-      - name: List the changes to the crates behind it
+          cargo semver-checks --package oncekey --package oncekey-tower --all-features
+      - name: List the changes to the crates behind them
         if: steps.earlier.outputs.exists != ''
         continue-on-error: true
         run: cargo semver-checks --all-features --package=oncekey-{core,store,postgres,sqlite,redis}

@@ -342,27 +342,22 @@ fn doc() -> Result {
     workspace::run(cargo().arg("doc").args(WORKSPACE).arg("--no-deps").env("RUSTDOCFLAGS", "-D warnings"))
 }
 
-/// Checks the feature sets that users build: the gateway without test features, and the library
+/// Checks the feature sets that users build: the gateway without test features, and both libraries
 /// with no feature and with each feature alone.
 fn features() -> Result {
     workspace::run(cargo().args(["check", "--package", "oncekey-gateway"]))?;
     let metadata = workspace::metadata()?;
-    for feature in std::iter::once("").chain(library_features(&metadata)) {
-        workspace::run(cargo().args([
-            "check",
-            "--package",
-            "oncekey-tower",
-            "--no-default-features",
-            "--features",
-            feature,
-        ]))?;
+    for library in ["oncekey", "oncekey-tower"] {
+        for feature in std::iter::once("").chain(library_features(&metadata, library)) {
+            let check = ["check", "--package", library, "--no-default-features", "--features", feature];
+            workspace::run(cargo().args(check))?;
+        }
     }
     Ok(())
 }
 
-fn library_features(metadata: &serde_json::Value) -> Vec<&str> {
-    let library =
-        metadata["packages"].as_array().into_iter().flatten().find(|package| package["name"] == "oncekey-tower");
+fn library_features<'a>(metadata: &'a serde_json::Value, name: &str) -> Vec<&'a str> {
+    let library = metadata["packages"].as_array().into_iter().flatten().find(|package| package["name"] == name);
     let features = library.and_then(|library| library["features"].as_object()).into_iter().flatten();
     features.map(|(name, _)| name.as_str()).filter(|name| *name != "default").collect()
 }
@@ -469,6 +464,6 @@ mod tests {
     fn every_library_feature_is_found() {
         let other = json!({ "name": "oncekey-gateway", "features": { "fault-points": [] } });
         let library = json!({ "name": "oncekey-tower", "features": { "default": ["axum"], "axum": [], "sqlite": [] } });
-        assert_eq!(library_features(&json!({ "packages": [other, library] })), ["axum", "sqlite"]);
+        assert_eq!(library_features(&json!({ "packages": [other, library] }), "oncekey-tower"), ["axum", "sqlite"]);
     }
 }

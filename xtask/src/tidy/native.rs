@@ -1,6 +1,8 @@
-//! Checks that the `oncekey` library needs no C compiler with its default features and network stores.
+//! Checks what the two Rust libraries add to an application's build.
 //!
-//! Both providers of rustls are written in C, so this also shows that the library leaves that choice to its user.
+//! Neither may need a C compiler, except for the layer's features that say so. Both providers of rustls are written in
+//! C, so this also shows that the layer leaves that choice to its user. The `oncekey` crate must add no TLS and no
+//! tower crate either. [`super::edges`] keeps the engine and the stores out of it.
 
 use std::collections::BTreeSet;
 
@@ -8,37 +10,27 @@ use crate::Result;
 use crate::workspace::{cargo, read};
 
 /// Crates that build scripts use to compile C or to find a native library.
-const NATIVE_BUILD_CRATES: [&str; 6] = ["bindgen", "cc", "cmake", "pkg-config", "system-deps", "vcpkg"];
+const NATIVE_BUILD: &[&str] = &["bindgen", "cc", "cmake", "pkg-config", "system-deps", "vcpkg"];
+const TLS: &[&str] = &["native-tls", "openssl", "rustls"];
+const TOWER: &[&str] = &["tower", "tower-http", "tower-layer", "tower-service"];
 
-/// Checks the library alone, without the features that other workspace members enable.
 pub(super) fn check() -> Result<Vec<String>> {
-    check_with("postgres,sqlx,redis")
+    let mut violations = find("oncekey-tower", &["--features=postgres,redis"], NATIVE_BUILD)?;
+    violations.extend(find("oncekey", &["--all-features"], &[NATIVE_BUILD, TLS].concat())?);
+    // axum is built on tower, so its users have those crates already.
+    violations.extend(find("oncekey", &["--all-features", "--prune=axum"], TOWER)?);
+    Ok(violations)
 }
 
-fn check_with(features: &str) -> Result<Vec<String>> {
+/// Reports each `forbidden` crate that `package` needs by itself, without the features that other workspace members
+/// enable. `options` are for `cargo tree`.
+fn find(package: &str, options: &[&str], forbidden: &[&str]) -> Result<Vec<String>> {
     let mut command = cargo();
-    command.args([
-        "tree",
-        "--package",
-        "oncekey-tower",
-        "--edges",
-        "normal,build",
-        "--target",
-        "x86_64-unknown-linux-gnu",
-        "--prefix",
-        "none",
-    ]);
-    Ok(violations(&read(command.args(["--features", features]))?))
-}
-
-/// Checks the output of `cargo tree`, which has one package per line.
-fn violations(tree: &str) -> Vec<String> {
-    let packages: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
-    packages
-        .into_iter()
-        .filter(|name| NATIVE_BUILD_CRATES.contains(name))
-        .map(|name| format!("oncekey: its portable features build C code through {name}"))
-        .collect()
+    command.args(["tree", "--edges=normal,build", "--target=x86_64-unknown-linux-gnu", "--prefix=none"]);
+    let tree = read(command.args(["--package", package]).args(options))?;
+    let names: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
+    let found = names.into_iter().filter(|name| forbidden.contains(name));
+    Ok(found.map(|name| format!("{package}: may not depend on {name}; see xtask/src/tidy/native.rs")).collect())
 }
 
 #[cfg(test)]
@@ -46,20 +38,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reports_each_native_builder_once() {
-        let tree = "oncekey v0.1.0 (/oncekey)\nlibsqlite3-sys v0.35.0\ncc v1.2.0\npkg-config v0.3.0\ncc v1.2.0 (*)\n";
-        assert_eq!(
-            violations(tree),
-            ["cc", "pkg-config"].map(|name| format!("oncekey: its portable features build C code through {name}"))
-        );
-        assert!(violations("oncekey v0.1.0\naccess v1.0.0\nccs v1.0.0\n").is_empty());
+    fn libraries_have_no_forbidden_dependencies() {
+        assert_eq!(check().unwrap(), Vec::<String>::new());
     }
 
     #[test]
-    fn library_needs_no_c_compiler() {
-        assert_eq!(check().unwrap(), Vec::<String>::new());
-        for features in ["sqlite", "postgres,aws-lc-rs"] {
-            assert!(!check_with(features).unwrap().is_empty(), "{features} builds C code");
+    fn control_forbidden_dependencies_are_found() {
+        for (package, features, forbidden) in [
+            ("oncekey-tower", "--features=sqlite", NATIVE_BUILD),
+            ("oncekey-tower", "--features=postgres,aws-lc-rs", NATIVE_BUILD),
+            ("oncekey-tower", "--features=postgres", TLS),
+            ("oncekey", "--features=axum", TOWER),
+        ] {
+            assert!(!find(package, &[features], forbidden).unwrap().is_empty(), "{package} {features}");
         }
     }
 }
