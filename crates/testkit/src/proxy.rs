@@ -34,7 +34,7 @@ pub struct FaultProxy {
 
 #[derive(Debug)]
 struct Shared {
-    target: SocketAddr,
+    target: watch::Sender<SocketAddr>,
     mode: watch::Sender<Mode>,
     /// The mode of the latest cut, or `None` for a silent one. A cut affects only connections that already exist.
     cuts: watch::Sender<Option<CloseMode>>,
@@ -70,7 +70,7 @@ impl FaultProxy {
     /// If binding a loopback port fails.
     pub async fn start(target: SocketAddr) -> Self {
         let shared = Arc::new(Shared {
-            target,
+            target: watch::Sender::new(target),
             mode: watch::Sender::new(Mode::Forward),
             cuts: watch::Sender::new(None),
             up: Counters::default(),
@@ -95,6 +95,11 @@ impl FaultProxy {
     /// Returns `http://ADDRESS`.
     pub fn url(&self) -> String {
         format!("http://{}", self.server.address)
+    }
+
+    /// Sends new connections to `target`. The existing ones stay where they are.
+    pub fn set_target(&self, target: SocketAddr) {
+        self.shared.target.send_replace(target);
     }
 
     /// Closes both sides of every connection counted by [`connections`](Self::connections). New
@@ -186,7 +191,8 @@ async fn connect(
     shared: Arc<Shared>,
     mut cuts: watch::Receiver<Option<CloseMode>>,
 ) {
-    let Ok(mut target) = TcpStream::connect(shared.target).await else {
+    let address = *shared.target.borrow();
+    let Ok(mut target) = TcpStream::connect(address).await else {
         // A reset is the closest equivalent of "connection refused" after accepting.
         let _ = client.set_zero_linger();
         return;

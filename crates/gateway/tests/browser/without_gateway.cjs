@@ -1,11 +1,11 @@
 // Checks the page that `oncekey dashboard` serves, and purges a record. See tests/it/exactly_once/dashboard.rs.
 //
-// Usage: node without_gateway.cjs URL SCREENSHOT
+// Usage: node without_gateway.cjs URL RESPONSE_BODY SCREENSHOT
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
 
-const [url, screenshot] = process.argv.slice(2);
+const [url, responseBody, screenshot] = process.argv.slice(2);
 const visibleText = async (locator) => (await locator.innerText()).replace(/\s+/g, " ").trim();
 
 async function check(page) {
@@ -25,7 +25,7 @@ async function check(page) {
   await row.getByRole("button").click();
   await page.locator("#record", { hasText: "Claimed in the application's own transaction" }).waitFor();
   await page.locator("#show-response").click();
-  await page.locator("#record pre", { hasText: '{"id":1}' }).waitFor();
+  await page.locator("#record pre", { hasText: responseBody }).waitFor();
   await page.locator("#purge").click();
   await page.locator("#change-apply").click();
   await row.waitFor({ state: "detached" });

@@ -141,6 +141,14 @@ fn single_postgres() -> std::io::Result<Vec<Arc<dyn Store>>> {
     Ok(vec![Postgres::start(Standby::None)?])
 }
 
+fn pooled_postgres() -> std::io::Result<Vec<Arc<dyn Store>>> {
+    Ok(vec![Postgres::start_behind_pooler()?])
+}
+
+fn postgres_behind_endpoint() -> std::io::Result<Vec<Arc<dyn Store>>> {
+    Ok(vec![Postgres::start_behind_endpoint()?])
+}
+
 /// The reported level is lower, but `wait_replicas` covers each primary's only replica, so no claim may be lost.
 fn with_replicated_claims(stores: StartStores) -> Topology {
     Topology { settings: "wait_replicas = 1", ..Topology::new(stores, AtMostOnce) }
@@ -158,7 +166,7 @@ topologies! {
     sqlite: Topology::new(|| Ok(vec![Sqlite::create()?]), AtMostOnce);
     postgres_sync: Topology::new(synchronous_postgres, AtMostOnce);
     postgres_async: Topology::new(asynchronous_postgres, AtMostOnceUntilFailover);
-    pgbouncer: Topology::new(|| Ok(vec![Postgres::start_behind_pooler()?]), AtMostOnce);
+    pgbouncer: Topology::new(pooled_postgres, AtMostOnce);
     redis_lock: Topology::new(|| Ok(vec![Postgres::start(Standby::None)?, Redis::start_for_locks()?]), AtMostOnce);
     redis: Topology::new(|| Ok(vec![Redis::start()?]), AtMostOnceUntilFailover);
     sentinel: with_replicated_claims(|| Ok(vec![Sentinel::start()?]));
@@ -173,6 +181,8 @@ topologies! {
     django_atomic_requests: exactly_once(Service::Instances(Example::AtomicRequestsDjango));
     // node-postgres cannot choose between two hosts.
     express: Topology { stores: single_postgres, ..exactly_once(Service::Instances(Example::Express)) };
+    axum: Topology { stores: postgres_behind_endpoint, ..exactly_once(Service::Instances(Example::Axum)) };
+    axum_pgbouncer: Topology { stores: pooled_postgres, ..exactly_once(Service::Instances(Example::AxumBehindPooler)) };
 }
 
 /// The gateways share no store, and run no queued operations.

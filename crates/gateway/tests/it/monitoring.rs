@@ -3,6 +3,7 @@
 
 mod exposition;
 mod promtool;
+mod rust_library;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

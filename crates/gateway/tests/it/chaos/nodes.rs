@@ -20,7 +20,7 @@ use super::history::{History, Seen};
 use super::stores::Store;
 use super::{RECOVERY_TIME, SETTLING_TIME, fault_duration};
 use crate::exactly_once::Sql;
-use crate::exactly_once::application::Example;
+use crate::exactly_once::application::{Example, SUPERVISOR};
 
 pub(super) const NODES: usize = 3;
 
@@ -236,7 +236,8 @@ impl Deployment {
     pub(super) async fn ledger(&self) -> Ledger {
         let executions: Vec<(String, String)> = if let Some(example) = self.example {
             let select = format!("SELECT {}, order_id::text FROM orders", example.sku());
-            let rows = Sql::connect(&self.store_url).await.client.query(&select, &[]).await.expect("read the orders");
+            let rows =
+                Sql::connect(&self.store_url).await.client.query_typed(&select, &[]).await.expect("read the orders");
             rows.iter().map(|row| (row.get(0), row.get(1))).collect()
         } else {
             self.upstream.requests().into_iter().map(|request| (request.key, request.serial.to_string())).collect()
@@ -307,7 +308,7 @@ impl Node {
 
 impl Program {
     fn start(command: impl Fn() -> Command + 'static, address: SocketAddr, admin: Option<SocketAddr>) -> Self {
-        let has_workers = command().get_args().any(|argument| argument == "gunicorn");
+        let has_workers = command().get_args().any(|argument| argument == "gunicorn" || argument == SUPERVISOR);
         let process = Process::start(&mut command()).expect("start a node");
         Self { command: Box::new(command), process, address, admin, has_workers }
     }
@@ -320,7 +321,7 @@ impl Program {
 
     async fn inject(&mut self, fault: ProcessFault, duration: Duration) {
         match fault {
-            // gunicorn replaces a killed worker itself.
+            // gunicorn and the supervisor replace a killed worker themselves.
             ProcessFault::Kill if self.has_workers => drop(self.process.kill9_children()),
             ProcessFault::Kill | ProcessFault::Restart => {
                 assert!(self.process.signal(Signal::CONT).is_ok(), "a node exited: {:?}", self.process.stderr().all());

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use oncekey_testkit::{
-    Pooler, PostgresServer, RedisCluster, RedisRelease, RedisSentinels, RedisServer, Release, TempDir, block_until,
-    by_tier, scratch_dir,
+    FaultProxy, Pooler, PostgresServer, RedisCluster, RedisRelease, RedisSentinels, RedisServer, Release, TempDir,
+    block_until, by_tier, scratch_dir,
 };
 use tokio::runtime::Handle;
 
@@ -130,27 +130,43 @@ pub(super) enum Standby {
 
 pub(super) struct Postgres {
     pooler: Option<Pooler>,
+    /// One address that always leads to the primary, as a managed database has.
+    endpoint: Option<FaultProxy>,
     servers: Vec<PostgresServer>,
     primary: AtomicUsize,
 }
 
 impl Postgres {
     pub(super) fn start(standby: Standby) -> io::Result<Arc<Self>> {
+        Self::start_servers(standby).map(Arc::new)
+    }
+
+    /// Starts a primary and a synchronous standby for a driver that cannot choose between two hosts.
+    pub(super) fn start_behind_endpoint() -> io::Result<Arc<Self>> {
+        let postgres = Self::start_servers(Standby::Synchronous)?;
+        let endpoint = Handle::current().block_on(FaultProxy::start(postgres.servers[0].address()));
+        Ok(Arc::new(Self { endpoint: Some(endpoint), ..postgres }))
+    }
+
+    fn start_servers(standby: Standby) -> io::Result<Self> {
         let names = if standby == Standby::Synchronous { "*" } else { "" };
         let settings = format!("fsync = on\nwal_keep_size = 256MB\nsynchronous_standby_names = '{names}'");
         let mut servers = vec![PostgresServer::start_with(Release::V15, &settings, &[])?];
         if standby != Standby::None {
             servers.push(servers[0].standby("standby")?);
         }
-        let postgres = Self { pooler: None, servers, primary: AtomicUsize::new(0) };
+        let postgres = Self { pooler: None, endpoint: None, servers, primary: AtomicUsize::new(0) };
         postgres.wait_until_healthy()?;
-        Ok(Arc::new(postgres))
+        Ok(postgres)
     }
 
     pub(super) fn start_behind_pooler() -> io::Result<Arc<Self>> {
         let server = PostgresServer::start_with(Release::V15, "fsync = on", &[])?;
-        let pooler = Some(Pooler::start_with(&server, 30)?);
-        Ok(Arc::new(Self { pooler, servers: vec![server], primary: AtomicUsize::new(0) }))
+        // sqlx sends `extra_float_digits` when it connects, which PgBouncer would refuse.
+        let settings =
+            "pool_mode = transaction\ndefault_pool_size = 30\nignore_startup_parameters = extra_float_digits\n";
+        let pooler = Some(Pooler::pgbouncer(&server, settings)?);
+        Ok(Arc::new(Self { pooler, endpoint: None, servers: vec![server], primary: AtomicUsize::new(0) }))
     }
 
     fn primary_and_standby(&self) -> (&PostgresServer, Option<&PostgresServer>) {
@@ -169,9 +185,10 @@ const TERMINATE_CLIENTS: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg
 
 impl Store for Postgres {
     fn servers(&self) -> Vec<SocketAddr> {
-        match &self.pooler {
-            Some(pooler) => vec![pooler.address()],
-            None => self.servers.iter().map(|server| server.address()).collect(),
+        match (&self.pooler, &self.endpoint) {
+            (Some(pooler), _) => vec![pooler.address()],
+            (_, Some(endpoint)) => vec![endpoint.address()],
+            _ => self.servers.iter().map(|server| server.address()).collect(),
         }
     }
 
@@ -202,6 +219,9 @@ impl Store for Postgres {
         }
         let promoted = &self.servers[1 - self.primary.fetch_xor(1, Ordering::Relaxed)];
         promoted.promote()?;
+        if let Some(endpoint) = &self.endpoint {
+            endpoint.set_target(promoted.address());
+        }
         primary.follow(promoted)
     }
 

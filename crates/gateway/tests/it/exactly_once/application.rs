@@ -1,6 +1,7 @@
 //! Starts the examples and the test applications.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{
@@ -18,7 +19,12 @@ const GUNICORN: &str = "-m gunicorn --preload --no-control-socket";
 const UVICORN_WORKER: &str = "--worker-class uvicorn.workers.UvicornWorker";
 const THREADED_WORKER: &str = "--threads 16";
 
+/// A shell script that restarts the program `$0` whenever it fails. The orders example needs that, because it exits
+/// if its database is down when it starts.
+pub(crate) const SUPERVISOR: &str = r#"until "$0"; do sleep 0.2; done"#;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+
 pub(crate) enum Example {
     /// One process, started with `python main.py`.
     FastApi,
@@ -38,12 +44,17 @@ pub(crate) enum Example {
     /// Like `Django`, with a view that only `ONCEKEY["TRANSACTIONAL"]` protects.
     AtomicRequestsDjango,
     Express,
+    /// `examples/orders`, on the Rust library, under [`SUPERVISOR`].
+    Axum,
+    /// Like `Axum`, without prepared statements.
+    AxumBehindPooler,
 }
 
 impl Example {
     pub(super) fn directory(self) -> String {
         let name = match self {
             Self::Express => "express",
+            Self::Axum | Self::AxumBehindPooler => "orders",
             _ if self.is_django() => "django",
             _ => "fastapi",
         };
@@ -73,7 +84,7 @@ impl Example {
         if self.is_django() { "items #>> '{0,sku}'" } else { "content::json #>> '{items,0,sku}'" }
     }
 
-    /// Prepares an empty database as the example's README says. The FastAPI example does that itself.
+    /// Prepares an empty database as the example's README says. The FastAPI and axum examples do that themselves.
     pub(crate) async fn migrate(self, database: &str) {
         if self.is_django() {
             for arguments in ["manage.py makemigrations --check", "manage.py migrate"] {
@@ -85,7 +96,7 @@ impl Example {
         }
     }
 
-    pub(super) async fn start(self, database: &str) -> Application {
+    pub(crate) async fn start(self, database: &str) -> Application {
         self.start_at(free_address().expect("allocate port"), database, &[]).await
     }
 
@@ -114,9 +125,17 @@ impl Example {
                 command.arg("app.js");
                 command
             }
+            Self::Axum | Self::AxumBehindPooler => {
+                // `cargo xtask test` builds the programs of all packages into one directory.
+                let program = Path::new(env!("CARGO_BIN_EXE_oncekey")).with_file_name("example-orders");
+                let mut command = Command::new("sh");
+                command.args(["-c", SUPERVISOR]).arg(program);
+                command
+            }
         };
         command.current_dir(self.directory()).env("PORT", address.port().to_string()).envs(variables.iter().copied());
-        command.env("DATABASE_URL", database);
+        let options = if self == Self::AxumBehindPooler { "?statement-cache-capacity=0" } else { "" };
+        command.env("DATABASE_URL", format!("{database}{options}"));
         command
     }
 }
@@ -134,9 +153,9 @@ async fn run(command: &mut Command) {
 }
 
 /// A running application. Dropping it also kills its workers.
-pub(super) struct Application {
+pub(crate) struct Application {
     pub(super) process: Process,
-    pub(super) address: SocketAddr,
+    pub(crate) address: SocketAddr,
 }
 
 impl Application {

@@ -6,9 +6,10 @@ use oncekey_testkit::{
     Client, CountingUpstream, Process, TEST_TIMEOUT, TestRequest, TestResponse, free_address, node, wait_until,
 };
 
-use super::Sql;
+use super::application::Example;
 use super::sql_records::{END_LEASES, lease_call};
-use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run};
+use super::{Sql, order};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stdout};
 use crate::gateway::harness::{Gateway, keyed};
 use crate::server::{postgres_url, start_postgres};
 
@@ -21,7 +22,10 @@ impl Dashboard {
     async fn start(store: &str, host: &str, environment: &[(&str, &str)]) -> Self {
         let address = free_address().expect("allocate port");
         let mut command = oncekey();
-        command.args(["dashboard", "--store", store, "--namespace", "shop"]).envs(environment.iter().copied());
+        command
+            .args(["dashboard", "--store", store])
+            .env("ONCEKEY_NAMESPACE", "shop")
+            .envs(environment.iter().copied());
         command.args(["--admin", &format!("{host}:{}", address.port())]);
         let mut process = Process::start(&mut command).expect("start oncekey");
         process.wait_until_ready(address, "/readyz").await.expect("oncekey should become ready");
@@ -38,6 +42,17 @@ impl Dashboard {
             String::from_utf8_lossy(&body).lines().any(|line| line == expected).then_some(())
         };
         wait_until(expected, is_exported).await;
+    }
+
+    /// Checks that the page shows two records, and `body` as the response of `order-1`. Then purges that record.
+    async fn purge_in_browser(&self, body: &str, screenshot: &str) {
+        let mut browser = node().expect("Node.js is installed");
+        browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/without_gateway.cjs"));
+        browser.arg(format!("http://{}", self.address)).arg(body);
+        browser.arg(format!("{}/screenshots/{screenshot}.png", env!("CARGO_TARGET_TMPDIR")));
+        let mut browser = Process::start(&mut browser).expect("start Node.js");
+        let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
+        assert!(status.success(), "{:?}", browser.stderr().all());
     }
 
     /// Sends SIGTERM, asserts a successful exit and returns the log.
@@ -73,18 +88,38 @@ async fn shows_and_purges_records_of_the_sql_interface() {
     dashboard.wait_for_metric(r#"oncekey_records{state="completed"} 2"#).await;
     dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="at_most_once"} 1"#).await;
 
-    let mut browser = node().expect("Node.js is installed");
-    browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/without_gateway.cjs"));
-    browser.arg(format!("http://{}", dashboard.address));
-    browser.arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots/without-gateway.png"));
-    let mut browser = Process::start(&mut browser).expect("start Node.js");
-    let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
-    assert!(status.success(), "{:?}", browser.stderr().all());
-
+    dashboard.purge_in_browser(r#"{"id":1}"#, "without-gateway").await;
     assert_eq!(sql.count("oncekey.idempotency_keys WHERE idempotency_key = 'order-1'").await, 0);
     assert_eq!(sql.count("oncekey.idempotency_keys").await, 2);
     let log = dashboard.stop().await;
     assert!(!log.contains("WARN"), "{log}");
+}
+
+#[tokio::test]
+async fn shows_and_purges_records_of_the_rust_library() {
+    let server = start_postgres("fsync = on").await;
+    let store = server.url(&server.database().await.expect("create database"));
+    let application = Example::Axum.start(&store).await;
+    let client = Client::new(application.address);
+    let place = async |key| client.call(&order("/orders", key)).await.expect("response");
+    let first = place("order-1").await;
+    place("order-2").await;
+
+    let listed = run(&["records", "list", "--store", &store]);
+    assert!(stdout(&listed).contains("order-1") && stdout(&listed).contains("order-2"), "{listed:?}");
+    let shown = run(&["records", "show", first.header("oncekey-operation-id").expect("ID"), "--store", &store]);
+    for text in ["completed", "acc-1", "order-1", "POST", "/orders", "201"] {
+        assert!(stdout(&shown).contains(text), "{text}: {shown:?}");
+    }
+
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NAMESPACE", "default")]).await;
+    dashboard.wait_for_metric(r#"oncekey_records{state="completed"} 2"#).await;
+    dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="at_most_once"} 1"#).await;
+    dashboard.purge_in_browser(&String::from_utf8_lossy(&first.body), "rust-library").await;
+    for (key, is_replay) in [("order-1", false), ("order-2", true)] {
+        let retry = place(key).await;
+        assert_eq!((retry.status.as_u16(), retry.is_replay()), (201, is_replay), "{key}");
+    }
 }
 
 #[tokio::test]

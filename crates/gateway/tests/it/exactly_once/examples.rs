@@ -141,6 +141,11 @@ async fn fastapi_passes_verify() {
 }
 
 #[tokio::test]
+async fn axum_passes_verify() {
+    assert_passes_verify(Example::Axum).await;
+}
+
+#[tokio::test]
 async fn django_passes_verify() {
     assert_passes_verify(Example::Django).await;
 }
