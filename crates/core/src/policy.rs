@@ -56,8 +56,8 @@ pub struct Timing {
     pub duplicate_wait: Duration,
     /// The value of the `Retry-After` header.
     pub retry_after: Duration,
-    /// How long the first request waits before it gets an `in-progress` response. With `None`, it waits
-    /// for its execution.
+    /// How long after its claim a request gets `in-progress`, while its execution continues. A duplicate waits no
+    /// longer than that. With `None`, the first request waits for its response.
     pub response_timeout: Option<Duration>,
     /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,
@@ -72,7 +72,12 @@ pub struct Timing {
 impl Timing {
     /// Returns how long a request may wait for anything but an execution, such as its own body.
     pub fn wait_limit(&self) -> Duration {
-        self.response_timeout.unwrap_or(Duration::from_mins(1))
+        self.response_timeout.unwrap_or_default().max(Duration::from_mins(1))
+    }
+
+    /// Returns how long a duplicate waits for a running execution, which is no longer than the first request does.
+    pub fn duplicate_limit(&self) -> Duration {
+        self.response_timeout.map_or(self.duplicate_wait, |timeout| timeout.min(self.duplicate_wait))
     }
 
     /// Returns the longest time for which anything may wait.

@@ -55,8 +55,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use oncekey_core::{OperationId, OwnerId, Record, Timestamp};
-use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
+use oncekey_core::{Event, OperationId, OwnerId, Record, Timestamp};
+use oncekey_store::{Clock, Outcome, RecordSnapshot, StoreError, StoreHandle};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::Span;
@@ -64,7 +64,7 @@ use tracing::Span;
 pub use self::attempt::{Attempt, NotExecuted};
 use self::call::Answer;
 pub use self::call::{Call, CallResult, Classified, Execution, Failure, Handler};
-use self::flight::{LeaderGuard, Phase, Role};
+use self::flight::{LeaderGuard, Role};
 use self::follower::Follower;
 use self::leader::{Caller, Leader};
 pub use self::mode::ExecutionMode;
@@ -116,7 +116,7 @@ impl Engine {
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
     /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within
-    /// `response_timeout`, if that is set. A call that fails open returns when its handler finishes.
+    /// `response_timeout` of its claim, if that is set. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
         self.run_with_id(call).map(|(_, result)| result)
     }
@@ -177,7 +177,7 @@ impl Engine {
         guard: LeaderGuard,
         call: Box<Call>,
         caller: Caller,
-        mut receiver: oneshot::Receiver<Answer>,
+        receiver: oneshot::Receiver<Answer>,
     ) -> Answer {
         let time_limit = call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
@@ -187,21 +187,20 @@ impl Engine {
         // Boxed early because spawning would copy this large future several times.
         let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
         self.node.executions.spawn(leader);
+        // `response_timeout` counts from the claim, so that `in-progress` means that there is a record to poll. The
+        // leader limits the steps before that. A request that fails open has no claim, and waits for its response.
         let result = match time_limit {
-            Some(time_limit) => timeout(time_limit, &mut receiver).await,
-            None => Ok((&mut receiver).await),
-        };
-        let result = match result {
-            Ok(result) => result,
-            Err(_) => match flight.state() {
-                (Phase::AwaitingPermit, _) => return (Reply::Overloaded.into(), None),
-                // A retry could not get this response, so keep waiting, up to `upstream_timeout`.
-                (Phase::FailingOpen | Phase::Ended(_), _) => receiver.await,
-                (_, fingerprint) if is_transactional => {
-                    let committed = Box::pin(transactional::find_commit(&self.node, flight.id, &fingerprint)).await;
+            None => receiver.await,
+            Some(time_limit) => tokio::select! {
+                biased;
+                result = receiver => result,
+                () = Box::pin(flight.wait_until_executing_for(time_limit)) => {
+                    let mut committed = None;
+                    if is_transactional {
+                        committed = Box::pin(transactional::find_commit(&self.node, flight.id, &flight.state().1)).await;
+                    }
                     return (committed.unwrap_or(Reply::InProgress).into(), None);
                 }
-                _ => return (Reply::InProgress.into(), None),
             },
         };
         // A closed channel means that the leader panicked. Its claim is marked unknown.
@@ -246,6 +245,16 @@ impl Engine {
     /// Returns whether the store confirms that an unfinished record is as durable as a granted claim.
     pub(crate) async fn is_durable(&self, record: &Record) -> bool {
         self.node.confirm(&record.identity, &record.fingerprint, &record.origin, record.lifetimes).await
+    }
+
+    /// Marks a transactional attempt whose claim has expired as failed, as the next sweep would, and returns the
+    /// record afterwards. The attempt can then no longer commit, unless it already has.
+    pub(crate) async fn end_abandoned(&self, record: &Record) -> Result<Option<RecordSnapshot>, StoreError> {
+        let (node, id) = (&self.node, record.identity.id());
+        let write = node.store.finish(id, record.token, Outcome { event: Event::Fail, response: None });
+        let written = timeout(node.settings.store_timeout, write).await;
+        written.map_err(|elapsed| StoreError::MayHaveBeenApplied(elapsed.into()))??;
+        node.read(id).await
     }
 
     /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`,

@@ -165,7 +165,7 @@ pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
 /// Builds the 202 response that tells the client where and when to poll.
 pub(crate) fn accepted_response(
     route: &Route,
-    location: &str,
+    location: HeaderValue,
     id: OperationId,
     prefers_async: bool,
 ) -> Response<ResponseBody> {
@@ -177,7 +177,7 @@ pub(crate) fn accepted_response(
     headers.clone_from(route.response_options.headers());
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(LOCATION, header_value(location));
+    headers.insert(LOCATION, location);
     headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
     headers.insert(OPERATION_ID, id.into());
     if prefers_async {

@@ -7,7 +7,7 @@ pub(crate) mod table;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{HeaderMap, HeaderName, Method, Uri, request};
+use http::{HeaderMap, HeaderName, Method, StatusCode, Uri, request};
 use oncekey_core::policy::{OnUnknown, Policy, StatusSet};
 use oncekey_core::problem::ProblemFormat;
 use oncekey_core::{KeyFormat, KeySource, Recipe};
@@ -194,6 +194,22 @@ impl Route {
         self.policy(|policy| policy.timing.duplicate_wait = wait)
     }
 
+    /// Answers `in-progress` if the handler has not finished this long after the claim. The handler runs on, for up
+    /// to the policy's `upstream_timeout`. By default, the first request waits for its response.
+    ///
+    /// If `in-progress` is a 202, as it is by default, its `Location` names a URL at which the caller can poll the
+    /// operation. A route whose scope can be [fixed](ScopeExtractor::fixed), or the path, has no such URL.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use oncekey_tower::Route;
+    /// // One second lets a quick 401 or 422 reach the client directly.
+    /// let route = Route::post("/payments").response_timeout(Duration::from_secs(1));
+    /// ```
+    pub fn response_timeout(self, timeout: Duration) -> Self {
+        self.policy(|policy| policy.timing.response_timeout = Some(timeout))
+    }
+
     /// Sets what a retry does if the outcome is unknown. Defaults to [`OnUnknown::Hold`], which
     /// never executes the operation again.
     pub fn on_unknown(self, on_unknown: OnUnknown) -> Self {
@@ -286,6 +302,16 @@ impl Route {
     /// Returns whether this route can queue requests.
     pub fn is_async(&self) -> bool {
         self.async_mode != AsyncMode::Never
+    }
+
+    /// Returns whether clients can poll this route's operations (protocol rule L3). If anyone could have the scope,
+    /// an operation ID from a log would be enough to read a response.
+    pub(crate) fn has_polls(&self) -> bool {
+        self.is_async()
+            || self.policy.timing.response_timeout.is_some()
+                && self.response_options.format.in_progress == StatusCode::ACCEPTED
+                && !self.shadow
+                && self.scope.identifies_caller()
     }
 
     /// Returns the protected methods.

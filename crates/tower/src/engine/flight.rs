@@ -4,21 +4,22 @@
 use std::collections::hash_map::Entry;
 use std::mem;
 use std::sync::Arc;
+use std::time::Duration;
 
 use foldhash::HashMap;
 use oncekey_core::{Fingerprint, OperationId};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::reply::Reply;
 
 /// What the leader is doing.
 #[derive(Clone)]
 pub(super) enum Phase {
+    /// The leader is waiting for an execution permit, or for the store's answer to its claim.
     Claiming,
-    AwaitingPermit,
     /// This node has held the claim since the given time.
     Executing(Instant),
     /// The store has confirmed that the operation is running on another node.
@@ -45,6 +46,26 @@ impl Flight {
     /// Completes at the first change of phase after this call.
     pub(super) fn changed(&self) -> Notified<'_> {
         self.changed.notified()
+    }
+
+    /// Returns when this node got its claim, if it is executing the operation.
+    fn executing_since(&self) -> Option<Instant> {
+        if let Phase::Executing(since) = self.state.lock().0 { Some(since) } else { None }
+    }
+
+    /// Completes once this node has held its claim for `duration`. Never completes if the flight ends before that.
+    pub(super) async fn wait_until_executing_for(&self, duration: Duration) {
+        loop {
+            let changed = self.changed();
+            match self.executing_since() {
+                None => changed.await,
+                Some(since) => {
+                    if timeout_at(since + duration, changed).await.is_err() {
+                        return;
+                    }
+                }
+            }
+        }
     }
 
     pub(super) fn set_phase(&self, phase: Phase) {
@@ -91,11 +112,7 @@ impl Flights {
 
     /// Returns the start times of this node's executions whose outcome is not yet recorded.
     pub(super) fn executions(&self) -> Vec<Instant> {
-        let started = |flight: &Arc<Flight>| match flight.state.lock().0 {
-            Phase::Executing(since) => Some(since),
-            _ => None,
-        };
-        self.0.lock().values().filter_map(started).collect()
+        self.0.lock().values().filter_map(|flight| flight.executing_since()).collect()
     }
 }
 

@@ -26,7 +26,7 @@ const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
 pub(super) struct Follower<'a> {
     node: &'a Node,
     call: &'a Call,
-    deadline: Instant,
+    arrived: Instant,
     slot: Option<WaiterSlot<'a>>,
     timer: Option<TimerGuard<'a>>,
     /// Whether the call has seen its operation running.
@@ -35,8 +35,7 @@ pub(super) struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     pub(super) fn new(node: &'a Node, call: &'a Call, arrived: Instant) -> Self {
-        let deadline = arrived + call.policy.timing.duplicate_wait;
-        Self { node, call, deadline, slot: None, timer: None, has_waited: false }
+        Self { node, call, arrived, slot: None, timer: None, has_waited: false }
     }
 
     /// Returns the call's reply, or `None` if the flight ended without one for it.
@@ -47,6 +46,14 @@ impl<'a> Follower<'a> {
         reply
     }
 
+    /// Returns when the call stops waiting. With `response_timeout`, it waits for the leader's claim, as the first
+    /// request does. It would otherwise send its client to poll a record that may never exist.
+    fn deadline(&self, phase: &Phase) -> Instant {
+        let timing = &self.call.policy.timing;
+        let awaits_claim = timing.response_timeout.is_some() && matches!(phase, Phase::Claiming);
+        self.arrived + if awaits_claim { timing.wait_limit() } else { timing.duplicate_limit() }
+    }
+
     async fn follow(&mut self, flight: &Flight) -> Option<Reply> {
         let Call { identity, policy, mode, timers, .. } = self.call;
         let enqueues = matches!(mode, ExecutionMode::Enqueue(_));
@@ -54,13 +61,14 @@ impl<'a> Follower<'a> {
         loop {
             let changed = flight.changed();
             let (phase, fingerprint) = flight.state();
+            let deadline = self.deadline(&phase);
             let is_same_request = self.call.matches(&fingerprint);
             let can_share_reply = is_same_request && !enqueues;
             match phase {
                 Phase::Ended(reply) => return reply.filter(|_| can_share_reply),
                 // A call that differs from the leader is not rejected yet. The record may have been
                 // fingerprinted with older settings, under which the call matches.
-                Phase::Claiming | Phase::AwaitingPermit => {}
+                Phase::Claiming => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
                 running if enqueues => {
@@ -82,7 +90,7 @@ impl<'a> Follower<'a> {
 
             // An application can commit its response long before its attempt ends.
             let checks_commit = policy.transactional && can_share_reply;
-            let wake_at = if checks_commit { self.deadline.min(Instant::now() + check_delay) } else { self.deadline };
+            let wake_at = if checks_commit { deadline.min(Instant::now() + check_delay) } else { deadline };
             let changed = timeout_at(wake_at, changed);
             let changed = match &mut self.slot {
                 Some(slot) => slot.hold_during(changed).await,
@@ -94,7 +102,7 @@ impl<'a> Follower<'a> {
             if checks_commit && let Some(reply) = transactional::find_commit(self.node, flight.id, &fingerprint).await {
                 return Some(reply);
             }
-            if Instant::now() >= self.deadline {
+            if Instant::now() >= deadline {
                 return Some(Reply::InProgress);
             }
             check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);

@@ -302,7 +302,6 @@ impl<'a> Leader<'a> {
 
     /// Waits for an execution permit. It reads the record first, because a replay must not wait for one.
     async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
-        self.guard.flight.set_phase(Phase::AwaitingPermit);
         let mut deadline = Instant::now() + self.policy.timing.wait_limit();
         // Only clients get the short overload timeout. If a worker gave up, its operation would stay
         // reserved, and no other worker could start it until the reservation expired.
@@ -316,8 +315,7 @@ impl<'a> Leader<'a> {
         if timeout_at(deadline, permit.grow(1)).await != Ok(true) {
             return Err(Replies::shared(Reply::Overloaded));
         }
-        self.guard.flight.set_phase(Phase::Claiming);
-        // A caller that has timed out here was told that nothing was executed.
+        // Do not claim for a caller that has disconnected during the wait. It will retry.
         if is_worker || self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::Overloaded)) }
     }
 
@@ -442,7 +440,7 @@ impl<'a> Leader<'a> {
     }
 
     fn wait_deadline(&self) -> Instant {
-        self.caller.arrived + self.policy.timing.duplicate_wait
+        self.caller.arrived + self.policy.timing.duplicate_limit()
     }
 
     /// Fails once the caller has stopped waiting. A follower that still waits then takes over.
@@ -688,8 +686,6 @@ impl<'a> Leader<'a> {
     /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that
     /// no local duplicate runs concurrently. Returns `None` if the caller is gone, since it will retry.
     async fn fail_open(&mut self, call: Box<Call>) -> Option<CallResult> {
-        // In this phase the caller waits past `response_timeout`. Set it before the check below, or the
-        // caller could time out between the check and the execution.
         self.guard.flight.set_phase(Phase::FailingOpen);
         if !self.caller.is_listening() {
             return None;

@@ -45,6 +45,8 @@ struct Source {
     /// The header of an `auth:` source.
     auth_header: Option<HeaderName>,
     refresh: Option<Arc<RefreshFn>>,
+    /// Whether the value is the same whoever sends the request, as with `static:` and `path`.
+    is_public: bool,
 }
 
 /// A request extension with the headers of the authentication service's 2xx response.
@@ -176,9 +178,8 @@ impl ScopeExtractor {
     where
         F: Fn(&request::Parts) -> Result<Option<String>, InvalidScope> + Send + Sync + 'static,
     {
-        Self {
-            sources: vec![Source { name: source.into(), extract: Arc::new(extract), auth_header: None, refresh: None }],
-        }
+        let (name, extract) = (source.into(), Arc::new(extract));
+        Self { sources: vec![Source { name, extract, auth_header: None, refresh: None, is_public: false }] }
     }
 
     /// Lets this extractor load what it needs to check a credential, such as a new signing key.
@@ -217,6 +218,11 @@ impl ScopeExtractor {
 
     pub(crate) fn auth_headers(&self) -> impl Iterator<Item = &HeaderName> {
         self.sources.iter().filter_map(|source| source.auth_header.as_ref())
+    }
+
+    /// Returns whether every source tells callers apart.
+    pub(crate) fn identifies_caller(&self) -> bool {
+        !self.sources.iter().any(|source| source.is_public)
     }
 
     pub(crate) fn is_unset(&self) -> bool {
@@ -262,6 +268,7 @@ impl From<ScopeSource> for ScopeExtractor {
     fn from(source: ScopeSource) -> Self {
         let name = source.to_string().into();
         let auth_header = if let ScopeSource::Auth(name) = &source { Some(name.clone()) } else { None };
+        let is_public = matches!(source, ScopeSource::Static(_) | ScopeSource::Path);
         let extract = Arc::new(move |head: &request::Parts| match &source {
             ScopeSource::Header(name) => header(&head.headers, name, &source),
             ScopeSource::SecretHeader(name) => credential(&head.headers, name),
@@ -274,7 +281,7 @@ impl From<ScopeSource> for ScopeExtractor {
             ScopeSource::Path => Ok(Some(path(head))),
             ScopeSource::StripeAccount => stripe_account(head),
         });
-        Self { sources: vec![Source { name, extract, auth_header, refresh: None }] }
+        Self { sources: vec![Source { name, extract, auth_header, refresh: None, is_public }] }
     }
 }
 

@@ -4,6 +4,7 @@
 use std::pin::pin;
 use std::sync::Arc;
 
+use http::header::LOCATION;
 use http::{HeaderValue, Request, Response, request};
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
@@ -234,8 +235,11 @@ impl KeyedExchange {
             layer.observers.record_key_reuse(identity.scope());
         }
         let accepted =
-            || accepted_response(&self.route, &layer.status_url(is_nested.then_some(&path), id), id, prefers_async);
+            || accepted_response(&self.route, layer.status_url(is_nested.then_some(&path), id), id, prefers_async);
         let (outcome, mut response) = self.respond(result, identity.scope(), id, accepted);
+        if matches!(outcome, OutcomeLabel::InProgress) && self.route.has_polls() && !self.is_grpc {
+            response.headers_mut().insert(LOCATION, layer.status_url(is_nested.then_some(&path), id));
+        }
         self.outcome = outcome;
         self.route.metrics().record_overhead(started.elapsed(), &timers);
         if announce_trailers {

@@ -1,14 +1,13 @@
-//! The status and response endpoints for queued operations (protocol rule L3). They extract the
+//! The status and response endpoints for long operations (protocol rule L3). They extract the
 //! scope like the routes do, so clients only see their own operations.
 //!
 //! `GET {operations_path}/ID` returns the status, and `GET {operations_path}/ID/response` returns the
-//! recorded response. An `Abandoned` record is reported as `processing`, because its transaction can
-//! still commit although its claim has expired.
+//! recorded response.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, LOCATION, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
@@ -26,8 +25,7 @@ use crate::request::queue::preference;
 use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
 use crate::response::{
-    OPERATION_ID, PREFERENCE_APPLIED, accepted_response, header_value, problem_response, replay_response,
-    retry_after_value,
+    OPERATION_ID, PREFERENCE_APPLIED, header_value, problem_response, replay_response, retry_after_value,
 };
 use crate::route::Route;
 use crate::service::LayerState;
@@ -47,12 +45,12 @@ pub(crate) fn is_valid_path(path: &str) -> bool {
 pub(crate) struct OperationQuery {
     id: Option<OperationId>,
     wants_response: bool,
-    /// The index of the first asynchronous route. Its settings apply until the record's route is known.
+    /// The index of the first route with polls. Its settings apply until the record's route is known.
     default_route_index: usize,
 }
 
 impl OperationQuery {
-    /// Returns `None` if the request is for another endpoint or no route is asynchronous.
+    /// Returns `None` if the request is for another endpoint or no route has polls.
     pub(crate) fn parse(head: &request::Parts, shared: &LayerState) -> Option<Self> {
         if head.method != Method::GET && head.method != Method::HEAD {
             return None;
@@ -60,7 +58,7 @@ impl OperationQuery {
         let from_path = || original_uri(head).path().strip_prefix(&*shared.operations_path)?.strip_prefix('/');
         let from_query = || outer_uri(head)?.query()?.strip_prefix(QUERY_PREFIX);
         let rest = from_query().or_else(from_path)?;
-        let default_route_index = shared.routes.iter().position(Route::is_async)?;
+        let default_route_index = shared.routes.iter().position(Route::has_polls)?;
         let (id, wants_response) = match rest.strip_suffix("/response") {
             Some(id) => (id, true),
             None => (rest, false),
@@ -74,13 +72,13 @@ impl LayerState {
     ///
     /// A nested router receives requests only for its own paths, so `operations_path` would not
     /// reach the layer. Given the path of an [`outer_uri`], the URL uses that instead.
-    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: OperationId) -> String {
-        match outer_path {
+    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: OperationId) -> HeaderValue {
+        header_value(match outer_path {
             // Clients read a URL such as `//orders` as a host name. The prefix `/.` keeps it a path.
             Some(path) if path.starts_with("//") || path.starts_with("/\\") => format!("/.{path}?{QUERY_PREFIX}{id}"),
             Some(path) => format!("{path}?{QUERY_PREFIX}{id}"),
             None => format!("{}/{id}", self.operations_path),
-        }
+        })
     }
 
     pub(crate) async fn serve_operation(
@@ -93,7 +91,7 @@ impl LayerState {
             Ok(authorized) => authorized,
             Err(rejection) => return *rejection,
         };
-        let caller_scopes = match extract_scopes(&head, self.routes.iter().filter(|route| route.is_async())) {
+        let caller_scopes = match extract_scopes(&head, self.routes.iter().filter(|route| route.has_polls())) {
             Ok(caller_scopes) => caller_scopes,
             Err(problem) => return problem_response(&problem, &default_route.response_options, None),
         };
@@ -107,15 +105,15 @@ impl LayerState {
         let wait = preferred_wait(&head.headers, default_route);
         let if_none_match = head.headers.get(IF_NONE_MATCH).filter(|_| !query.wants_response);
         let snapshot = match query.id {
-            Some(id) => self.find_record(id, wait, if_none_match, is_visible).await,
+            Some(id) => self.poll_record(id, wait, if_none_match, is_visible).await,
             None => Ok(None),
         };
         let snapshot = match snapshot {
             Ok(Some(snapshot)) => snapshot,
             Ok(None) => return not_found(default_route),
-            Err(code) => {
+            Err(error) => {
                 return problem_response(
-                    &Problem::new(code),
+                    &Problem::new(problem_code(&error)),
                     &default_route.response_options,
                     Some(default_route.policy.timing.retry_after),
                 );
@@ -155,10 +153,12 @@ impl LayerState {
         };
         let can_be_polled = |snapshot: &RecordSnapshot| {
             self.effective_state(snapshot) != EffectiveState::Absent
-                && self.routes.iter().any(|route| route.is_async() && was_created_on(route, snapshot))
+                && self.routes.iter().any(|route| route.has_polls() && was_created_on(route, snapshot))
         };
         let found = match query.id {
-            Some(id) => self.find_record(id, None, None, can_be_polled).await.map_err(problem)?,
+            Some(id) => {
+                self.find_record(id, None, None, can_be_polled).await.map_err(|error| problem(problem_code(&error)))?
+            }
             None => None,
         };
         // Ask even if there is no record, or the number of calls would reveal which operations exist.
@@ -193,8 +193,7 @@ impl LayerState {
         id: OperationId,
     ) -> Result<Option<State>, StoreError> {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
-        let snapshot = self.engine.wait_for_record(id, Instant::now(), |_| true).await?;
-        let visible = snapshot.filter(|snapshot| self.is_visible(snapshot, &caller_scopes));
+        let visible = self.poll_record(id, None, None, |snapshot| self.is_visible(snapshot, &caller_scopes)).await?;
         if let Some(queued) = visible.as_ref().filter(|snapshot| snapshot.record.is_queued())
             && !self.engine.is_durable(&queued.record).await
         {
@@ -235,19 +234,33 @@ impl LayerState {
         wait: Option<Duration>,
         if_none_match: Option<&HeaderValue>,
         is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
-    ) -> Result<Option<RecordSnapshot>, Code> {
+    ) -> Result<Option<RecordSnapshot>, StoreError> {
         let deadline = Instant::now() + wait.unwrap_or_default();
         let should_return = |snapshot: &RecordSnapshot| {
             let state = self.effective_state(snapshot);
             let changed =
                 if_none_match.is_some_and(|if_none_match| !etag_matches(if_none_match, &etag(snapshot, state)));
-            changed || !is_in_progress(state) || !is_visible(snapshot)
+            changed || !is_in_progress(state) || state == EffectiveState::Abandoned || !is_visible(snapshot)
         };
-        let snapshot = self.engine.wait_for_record(id, deadline, should_return).await.map_err(|error| match error {
-            StoreError::Corrupt(_) => Code::RecordUnreadable,
-            _ => Code::StoreUnavailable,
-        })?;
+        let snapshot = self.engine.wait_for_record(id, deadline, should_return).await?;
         Ok(snapshot.filter(|snapshot| is_visible(snapshot)))
+    }
+
+    /// Like [`Self::find_record`], but first ends a transactional attempt whose node has died. Reporting it as
+    /// `processing` would keep its client waiting for nothing, and it is not `failed` as long as it can commit.
+    async fn poll_record(
+        &self,
+        id: OperationId,
+        wait: Option<Duration>,
+        if_none_match: Option<&HeaderValue>,
+        is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
+    ) -> Result<Option<RecordSnapshot>, StoreError> {
+        match self.find_record(id, wait, if_none_match, &is_visible).await? {
+            Some(found) if self.effective_state(&found) == EffectiveState::Abandoned => {
+                Ok(self.engine.end_abandoned(&found.record).await?.filter(is_visible))
+            }
+            found => Ok(found),
+        }
     }
 
     /// Returns the recorded response, or a response that explains its absence.
@@ -265,7 +278,7 @@ impl LayerState {
         let recorded = snapshot.response.as_ref().filter(|sent| !has_failed || sent.body != RecordedBody::NotStored);
         let problem = match (state, recorded) {
             (EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned, _) => {
-                return accepted_response(route, &self.status_url(outer_uri(head).map(Uri::path), id), id, false);
+                Problem::new(Code::InProgress)
             }
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
@@ -286,8 +299,17 @@ impl LayerState {
                 Err(problem) => problem,
             },
         };
-        problem_response(&problem.with_operation_id(id), &route.response_options, Some(route.policy.timing.retry_after))
+        let retry_after = Some(route.policy.timing.retry_after);
+        let mut response = problem_response(&problem.with_operation_id(id), &route.response_options, retry_after);
+        if is_in_progress(state) {
+            response.headers_mut().insert(LOCATION, self.status_url(outer_uri(head).map(Uri::path), id));
+        }
+        response
     }
+}
+
+const fn problem_code(error: &StoreError) -> Code {
+    if matches!(error, StoreError::Corrupt(_)) { Code::RecordUnreadable } else { Code::StoreUnavailable }
 }
 
 /// Returns whether the record was created on `route`. Routes with different methods can share a name.
@@ -328,7 +350,7 @@ fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
 /// Builds the 404 response. It is also used for another scope's operation, which must be
 /// indistinguishable from a missing one.
 fn not_found(route: &Route) -> Response<ResponseBody> {
-    const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found; it may have expired."}"#;
+    const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found; repeat the POST with the same key."}"#;
     let mut response = Response::new(ResponseBody::whole(BODY.into()));
     *response.status_mut() = StatusCode::NOT_FOUND;
     response.extensions_mut().insert(Generated);
