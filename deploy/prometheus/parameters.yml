@@ -17,10 +17,6 @@ groups:
       - record: oncekey:alert_parameter
         labels: {name: processing_seconds}
         expr: 300
-      # OncekeyQueueDelayed: maximum time that a queued operation may wait.
-      - record: oncekey:alert_parameter
-        labels: {name: queue_age_seconds}
-        expr: 600
       # OncekeyUnknownOutcomes: maximum number of unknown records.
       - record: oncekey:alert_parameter
         labels: {name: unknown_records}

@@ -107,15 +107,6 @@ groups:
           summary: "An operation has been executing for {{ $value | humanizeDuration }}."
           runbook: docs/operations/runbooks.md#oncekeyprocessingtooold
 
-      - alert: OncekeyQueueDelayed
-        expr: >-
-          max by (job) (oncekey_queue_oldest_age_seconds) > scalar(oncekey:alert_parameter{name="queue_age_seconds"})
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "A queued operation has been waiting for {{ $value | humanizeDuration }}."
-          runbook: docs/operations/runbooks.md#oncekeyqueuedelayed
-
       - alert: OncekeyUnknownOutcomes
         # A restarted process reports no records until its first sweep, which must not end the alert.
         expr: >-

@@ -19,7 +19,7 @@ from database import Db, OrderRow, create_tables, engine, get_session
 from dependencies import Account, idempotency
 from schemas import InvalidOrderError, Order, order_json
 
-# A gateway is optional. It can queue orders, and it installs oncekey's schema and claims the keys itself.
+# A gateway is optional. It answers 202 for slow orders, and it installs oncekey's schema and claims the keys itself.
 GATEWAY_URL = os.environ.get("GATEWAY_URL")
 
 
@@ -55,7 +55,7 @@ async def place_order(request: Request, account_id: Account, db: Db) -> Response
 
 @app.get("/orders/{order_id}")
 async def find_order(order_id: str, request: Request, account_id: Account, db: Db) -> Response:
-    """Accepts an order ID, or the operation ID that a client receives when its order is queued."""
+    """Accepts an order ID, or the operation ID that a client receives when its order is slow."""
     operation = None
     if GATEWAY_URL:
         # Ask the gateway first. Otherwise an order that commits between the two lookups would be missed.

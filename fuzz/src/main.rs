@@ -16,7 +16,7 @@ mod record;
 mod sample;
 
 // The private encoders that `record` includes refer to these paths in their own crates.
-use record::stand_ins::{error, keys, request, response};
+use record::stand_ins::error;
 
 type Target = fn(&[u8]);
 

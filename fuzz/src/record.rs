@@ -4,20 +4,16 @@
 
 use bytes::Bytes;
 use oncekey_core::{Cause, Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
-use oncekey_store::QueuedRequest;
 
 use crate::sample::neighbor;
 
-// These encodings are private, and their crates depend on an async runtime or a TLS library. Compiling
-// only the two files keeps the instrumented build small.
-#[allow(dead_code, reason = "only the encoding is used")]
-#[path = "../../crates/tower/src/request/queue.rs"]
-mod queue;
+// This encoding is private, and its crate depends on an async runtime and a TLS library. Compiling
+// only the one file keeps the instrumented build small.
 #[allow(dead_code, reason = "only the encoding is used")]
 #[path = "../../crates/redis/src/schema/record.rs"]
 mod redis;
 
-/// Replacements for the few items that the included files import from their crates.
+/// A replacement for the item that the included file imports from its crate.
 pub(crate) mod stand_ins {
     pub(crate) mod error {
         #[derive(Debug, PartialEq)]
@@ -25,31 +21,11 @@ pub(crate) mod stand_ins {
             Corrupt { id: oncekey_core::OperationId, reason: &'static str },
         }
     }
-
-    pub(crate) mod request {
-        pub(crate) mod uri {
-            pub(crate) fn original_uri(head: &http::request::Parts) -> &http::Uri {
-                &head.uri
-            }
-        }
-    }
-
-    pub(crate) mod response {
-        pub(crate) const RESPOND_ASYNC: &str = "respond-async";
-    }
-
-    pub(crate) mod keys {
-        /// Only the Lua scripts read this digest.
-        pub(crate) fn scope_digest(_: &oncekey_core::Namespace, _: &oncekey_core::Scope) -> [u8; 8] {
-            [0; 8]
-        }
-    }
 }
 
 pub(crate) fn check(input: &[u8]) {
     check_response_head(input, None);
     check_response_head(input, Some(&Bytes::from_static(b"body")));
-    check_queued_request(input);
     check_redis_value(input);
     if let Ok(text) = std::str::from_utf8(input) {
         if let Ok(recipe) = text.parse::<Recipe>() {
@@ -77,21 +53,8 @@ fn sorted_lines(text: &[u8]) -> Vec<&[u8]> {
     lines
 }
 
-fn check_queued_request(input: &[u8]) {
-    let Some((mut head, body)) = queue::decode_request(&QueuedRequest(Bytes::copy_from_slice(input))) else { return };
-    let encoded = queue::encode_request(&head, &body);
-    let (mut again, body_again) = queue::decode_request(&encoded).expect("an encoded request can be decoded");
-    assert_eq!(queue::preference(&again.headers, "respond-async"), None, "the upstream would queue the request");
-    head.headers.remove("prefer");
-    again.headers.remove("prefer");
-    assert_eq!(
-        (again.method, again.uri, again.version, again.headers, body_again),
-        (head.method, head.uri, head.version, head.headers, body)
-    );
-}
-
 fn check_redis_value(input: &[u8]) {
-    const REDIS_HEADER_LEN: usize = 88;
+    const REDIS_HEADER_LEN: usize = 80;
     // A value is valid only under the ID of its own namespace, scope and key.
     let placeholder = oncekey_core::OperationId::from_bytes([0; 16]);
     let identity = || {
@@ -105,10 +68,9 @@ fn check_redis_value(input: &[u8]) {
 
     let value = read(input);
     let response = value.response();
-    let Ok((record, ticket)) = value.decode() else { return };
-    let encoded = redis::encode(&record, ticket);
-    let (mut again, ticket_again) = read(&encoded).decode().expect("an encoded record can be decoded");
-    assert!(ticket_again == ticket);
+    let Ok(record) = value.decode() else { return };
+    let encoded = redis::encode(&record);
+    let mut again = read(&encoded).decode().expect("an encoded record can be decoded");
 
     // Durations of more than 250 years are clamped.
     let is_exact = |duration: std::time::Duration| u128::from(redis::micros(duration)) == duration.as_micros();
@@ -125,5 +87,5 @@ fn check_redis_value(input: &[u8]) {
         assert_eq!(Some(response.status.as_u16()), record.response_status);
         assert_eq!(read(&[encoded, redis::encode_response(&response)].concat()).response(), Ok(Some(response)));
     }
-    assert_eq!([value.metadata(), &value.payload()].concat(), input);
+    assert!(input.starts_with(value.metadata()));
 }

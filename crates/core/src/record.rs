@@ -89,11 +89,6 @@ pub struct Record {
 }
 
 impl Record {
-    /// Whether the operation is queued for later execution.
-    pub fn is_queued(&self) -> bool {
-        self.state == State::Processing && self.owner == OwnerId::UNASSIGNED
-    }
-
     /// Whether retries get a recorded 5xx. Its handler may have had an effect before it failed, so an operator can
     /// resolve it (protocol rule A5).
     pub fn is_recorded_error(&self) -> bool {
@@ -113,12 +108,11 @@ impl Record {
         self.transactional && self.cause.is_none()
     }
 
-    /// Returns why the operation may already have taken effect, or `None` if its outcome is known
-    /// or it has not been attempted. The caller must rule out a valid claim first, because this
-    /// method treats a running record as if its owner had died.
+    /// Returns why the operation may already have taken effect, or `None` if its outcome is known. The caller must
+    /// rule out a valid claim first, because this method treats a running record as if its owner had died.
     pub fn uncertainty(&self) -> Option<Cause> {
         match self.state {
-            State::Processing if self.is_queued() || self.transactional => self.cause,
+            State::Processing if self.transactional => self.cause,
             State::Processing => Some(Cause::OwnerLost),
             State::Unknown => Some(self.cause.unwrap_or(Cause::Unspecified)),
             State::Completed | State::Failed => None,
@@ -153,7 +147,7 @@ pub struct Lifetimes {
 pub struct Times {
     /// When the record was first claimed.
     pub created: Timestamp,
-    /// When the current claim was granted or, for a queued operation, when it was enqueued.
+    /// When the current claim was granted.
     pub started: Timestamp,
     /// When the record became `completed`, `failed` or `unknown`.
     pub ended: Option<Timestamp>,
@@ -168,8 +162,6 @@ pub struct Times {
 pub enum EffectiveState {
     /// The record has expired, whether or not it has been swept.
     Absent,
-    /// The operation is queued and has not started. Neither the claim nor the record expires.
-    Queued,
     /// A live owner is executing the operation.
     Processing,
     /// The claim of a transactional attempt has expired. Any caller may take it over. Until then its
@@ -188,9 +180,6 @@ pub enum EffectiveState {
 /// `owner_alive` tells whether the owner's heartbeat was valid at `now`. If `trust_clock` is false
 /// because the store's clock jumped ahead, the result is never `Absent`.
 pub fn effective_state(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> EffectiveState {
-    if record.is_queued() {
-        return EffectiveState::Queued;
-    }
     let claim_expired = now >= record.times.deadline || !owner_alive;
     let expires = match record.state {
         // No sweep has ended this claim yet, so the record has no expiry time. Count from the

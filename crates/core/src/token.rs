@@ -33,10 +33,6 @@ impl fmt::Debug for Token {
 pub struct OwnerId([u8; 16]);
 
 impl OwnerId {
-    /// Stands for no owner, in a queued operation that has not started. It has no heartbeat, and its claims
-    /// never expire. Redis persists the bytes, so they must not change. The SQL stores have NULL instead.
-    pub const UNASSIGNED: Self = Self([0xff; 16]);
-
     /// The owner of the claims that applications make with `oncekey.claim`. It has no heartbeat and
     /// counts as alive, so its claims last until their deadline.
     pub const APPLICATION: Self = Self([0; 16]);
@@ -49,11 +45,6 @@ impl OwnerId {
     /// Returns the stored representation.
     pub const fn as_bytes(&self) -> &[u8; 16] {
         &self.0
-    }
-
-    /// Returns the value of an SQL store's column, which is `None` for [`UNASSIGNED`](Self::UNASSIGNED).
-    pub fn as_column(&self) -> Option<&[u8]> {
-        (*self != Self::UNASSIGNED).then_some(&self.0)
     }
 }
 

@@ -211,11 +211,6 @@ impl Gateway {
         let handler = startup.serve(factory.build(&config, verifier.as_ref(), &tls)?, &node.engine, settings, &tls);
         startup.store_answered.cancel();
 
-        let store = node.engine.store();
-        // Operations queued under an earlier configuration also need workers, and a failed read cannot rule them out.
-        if has_async_route(&config) || !store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_none()) {
-            factory.spawn_workers(&node.engine, settings.async_workers.value as usize, &handler);
-        }
         let tls = watch::Sender::new(tls);
         node.admin.background.spawn(tls::watch_files(tls.subscribe()));
         Ok(Self { config, node, factory, handler, tls, verifier })
@@ -272,10 +267,6 @@ impl Gateway {
             Credentials::load(&config).map(|credentials| (config, needs_restart, credentials))
         });
         let (config, needs_restart, credentials) = read_files.await.map_err(Error::failed)??;
-        reload::check_encryption(&self.config, &config, &needs_restart)?;
-        if self.factory.has_workers() {
-            reload::check_queue(&self.config, &config, &engine.store()).await?;
-        }
         let access = admin_access(credentials.admin_tokens, admin.loopback)?;
         let verifier = jwt::verifier(&config.settings, self.verifier.as_ref(), &admin.background, JWKS_TIMEOUT).await?;
         let handler = self.factory.build(&config, verifier.as_ref(), &credentials.tls)?;
@@ -287,11 +278,6 @@ impl Gateway {
         admin.access.send_replace(access);
         self.verifier = verifier;
         self.handler.replace(handler);
-        let workers = config.settings.async_workers.value as usize;
-        engine.set_workers(workers);
-        if has_async_route(&config) {
-            self.factory.spawn_workers(engine, workers, &self.handler);
-        }
         self.tls.send_modify(|running| running.update_from(credentials.tls));
         for warning in reload::warnings(&self.config, &config) {
             tracing::warn!("{warning}");
@@ -312,9 +298,6 @@ impl Gateway {
         self.node.admin.readiness.send_replace(Readiness::Draining);
         let Settings { shutdown_delay: delay, shutdown_timeout: timeout, .. } = &self.config.settings;
         systemd::notify_stopping(delay.value.saturating_add(timeout.value));
-        // A long request or stream can use up the whole timeout. A queued operation that started meanwhile could
-        // still be running then, and would become unknown.
-        self.node.engine.set_workers(0);
         self.factory.drain.begin(delay.value).await;
         let deadline = Instant::now() + timeout.value;
         self.factory.drain.wait_for_connections(timeout.value).await;
@@ -336,8 +319,4 @@ fn report_reload(result: Result<(), Error>) {
         tracing::error!("{line}");
     }
     tracing::error!("the configuration was not reloaded; keeping the previous one");
-}
-
-fn has_async_route(config: &Config) -> bool {
-    config.routes.iter().any(|route| route.route.is_async())
 }

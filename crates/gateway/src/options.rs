@@ -27,7 +27,6 @@ pub(crate) fn engine_settings(settings: &Settings) -> oncekey_tower::Settings {
     engine.unrecorded_bytes = usize::try_from(share).unwrap_or(usize::MAX);
     engine.max_inflight = settings.max_inflight.value as usize;
     engine.max_waiters_total = settings.max_waiters_total.value as usize;
-    engine.max_queue_size = settings.max_queue_size.value;
     engine.sweep_interval = settings.sweep_interval.value;
     engine.sweep_batch_size = settings.sweep_batch_size.value;
     engine

@@ -1,13 +1,13 @@
 //! Builds the service stack: the idempotency layer on top of the upstream client. Each reload
 //! builds a new stack that shares the engine, memory budget and drain state.
 
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 
 use http::header::COOKIE;
-use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
+use oncekey_proxy::server::{ErrorResponses, Handler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
-use oncekey_proxy::{Drain, ProxyService, upstream};
+use oncekey_proxy::{Drain, ProxyService};
 use oncekey_store::SystemClock;
 use oncekey_tower::internal::Observers;
 use oncekey_tower::internal::{Engine, NotExecuted};
@@ -24,31 +24,14 @@ use crate::{auth, scopes};
 pub(crate) struct ServiceFactory {
     layer: IdempotencyLayer,
     pub(crate) drain: Drain,
-    workers_started: Once,
 }
 
 impl ServiceFactory {
     pub(crate) fn new(engine: Engine, settings: &Settings, observers: Observers, drain: Drain) -> Self {
         let layer = IdempotencyLayer::new(engine, body_budget(settings))
             .with_observers(observers)
-            .with_operations_path(&settings.operations_path)
-            .before_enqueue(upstream::persist_client_info);
-        Self { layer, drain, workers_started: Once::new() }
-    }
-
-    /// Starts the queue workers, unless they are already running. Each operation runs on the
-    /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Traced>) {
-        let current = current.clone();
-        self.workers_started.call_once(|| {
-            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.rebuild_call(reserved)));
-        });
-    }
-
-    /// Returns whether the queue workers have started. They start once a route is asynchronous, or if
-    /// the store already holds queued operations at startup.
-    pub(crate) fn has_workers(&self) -> bool {
-        self.workers_started.is_completed()
+            .with_operations_path(&settings.operations_path);
+        Self { layer, drain }
     }
 
     /// Builds the service for `config` and registers the metrics of its routes.

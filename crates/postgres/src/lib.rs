@@ -1,8 +1,7 @@
 //! A PostgreSQL store for oncekey, shared by any number of nodes.
 //!
 //! Each record is one row. As in every store, `oncekey_core` defines the valid state transitions
-//! and `oncekey_store::change` interprets writes that conflict with an existing record. A separate
-//! table schedules queued operations, but the record alone determines who owns an operation.
+//! and `oncekey_store::change` interprets writes that conflict with an existing record.
 //!
 //! Every statement is its own transaction and needs no session state. A paused or disconnected node
 //! therefore holds no locks, and PgBouncer in transaction mode is supported. Writes that arrive
@@ -37,7 +36,6 @@ mod error;
 mod guarantee;
 mod listing;
 mod options;
-mod queue;
 mod records;
 mod row;
 mod schema;

@@ -61,13 +61,12 @@ static LIST: Statement = Statement::new(|| {
 });
 
 /// Lists the few records whose effective state may be `$8`, which is `processing` or `unknown`. A running
-/// claim can have either state, and a queued operation is never unknown.
+/// claim can have either state.
 static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
              UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND state = 'unknown'
-             UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing' AND $10 IS NULL
          )
          SELECT {RECORD_COLUMNS}
          FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)

@@ -13,7 +13,7 @@ use crate::connection::{Server, Session};
 use crate::error::{PgError, SchemaError};
 
 /// The tables that hold the store's data.
-const TABLES: [&str; 4] = ["idempotency_keys", "idempotency_nodes", "idempotency_audit", "idempotency_queue"];
+const TABLES: [&str; 3] = ["idempotency_keys", "idempotency_nodes", "idempotency_audit"];
 
 /// Describes what the database has in place of schema `$1`, whose tables are `$2`:
 ///

@@ -13,7 +13,6 @@
 use std::sync::LazyLock;
 
 use oncekey_core::{OwnerId, Record, State};
-use oncekey_store::queue::FOREVER;
 
 /// The text of a statement that is assembled from fragments on first use.
 pub(crate) type Statement = LazyLock<String>;
@@ -28,21 +27,14 @@ pub(crate) const MICROSECOND: &str = "interval '1 microsecond'";
 pub(crate) const APPLICATION: &str = r"'\x00000000000000000000000000000000'::bytea";
 const _: () = assert!(u128::from_be_bytes(*OwnerId::APPLICATION.as_bytes()) == 0, "must match `APPLICATION`");
 
-/// The time until the deadline of a queued record: 250 years, so that it cannot expire in the queue.
-pub(crate) const QUEUED_LIFETIME: &str = "interval '2190000 hours'";
-const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match `QUEUED_LIFETIME`");
-
-/// Whether record `k` is waiting for a worker.
-pub(crate) const IS_QUEUED: &str = "(k.state = 'processing' AND k.owner IS NULL)";
-
 /// Whether a node has claimed record `k` and not finished it. The claim may have expired.
 ///
 /// This is the condition of the index `idempotency_keys_running`. Statements that look up records by
 /// ID must not use it, or the planner could choose that index instead of the primary key.
-pub(crate) const IS_RUNNING: &str = "(k.state = 'processing' AND k.owner IS NOT NULL)";
+pub(crate) const IS_RUNNING: &str = "(k.state = 'processing' AND k.expires_at IS NULL)";
 
 /// The opposite of [`IS_RUNNING`], and the condition of the index `idempotency_keys_not_running`.
-pub(crate) const IS_NOT_RUNNING: &str = "(k.state <> 'processing' OR k.owner IS NULL)";
+pub(crate) const IS_NOT_RUNNING: &str = "k.state <> 'processing'";
 
 /// The SQL form of [`oncekey_core::Record::is_safe_to_retry`] for record `k`.
 pub(crate) const IS_SAFE_TO_RETRY: &str = "(k.transactional AND k.cause IS NULL)";
@@ -55,13 +47,6 @@ pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
 
 /// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
 pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
-
-/// The value of the queue's `scope_hash` column, for a row with the identity columns of a record.
-pub(crate) const SCOPE_HASH: &str = "hashtextextended(concat_ws(' ', namespace, scope_source, scope), 0)";
-
-/// Makes an insert into the queue replace a request that an earlier operation left behind.
-pub(crate) const REPLACE_REQUEST: &str = "ON CONFLICT (id) DO UPDATE SET \
-    token = excluded.token, request = excluded.request, enqueued_at = excluded.enqueued_at, due_at = excluded.due_at";
 
 /// Returns the condition that a statement can change record `k` without waiting for an application. If
 /// an application may have locked the row, the condition tries to lock it and is false if that fails.

@@ -1,8 +1,7 @@
 //! Record counts and other values for monitoring.
 //!
-//! Counts of finished records and the queue length are sampled in large tables. Running claims and
-//! unknown records are so rare that a sample could miss them all, so they are counted in their own
-//! indexes.
+//! Counts of finished records are sampled in large tables. Running claims and unknown records are so rare that a
+//! sample could miss them all, so they are counted in their own indexes.
 //!
 //! The queries are sent as one message, which cannot have parameters. They therefore embed SQL for the
 //! current time and for the namespace.
@@ -15,32 +14,24 @@ use tokio_postgres::SimpleQueryRow;
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::sql::{APPLICATION, IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY};
+use crate::sql::{APPLICATION, IS_RUNNING, IS_SAFE_TO_RETRY};
 
-/// How many reserved or rescheduled operations to examine when looking for the oldest one.
-const MAX_RETRIES: u32 = 5_000;
-
-/// Returns the statements whose rows [`read`] uses. New operations were enqueued at `queue_start` or later.
+/// Returns the statements whose rows [`read`] uses.
 ///
 /// - The settings prevent full scans when table statistics are missing or stale. They last for one
 ///   message, so they cannot leak to a pooler's other clients.
 /// - A claim that is safe to retry counts as live even without a lease, because it will not become unknown.
 /// - `IS TRUE` keeps the planner from using another index for unknown records.
 /// - All namespaces share the expiry index, so only its first 1,000 entries are examined.
-/// - A sample of the queue may miss the oldest operation. Its age therefore also considers the head of
-///   the queue and the retries that are due next.
-fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> String {
+fn statements(session: &Session, counting: Counting) -> String {
     // The pages to sample from a table (4 MB or 400 MB), and the numbers at which counting stops.
     let (pages, max_running, max_unknown) = match counting {
         Counting::Bounded => (500, "50000", "100000"),
         Counting::Exact => (50_000, "ALL", "ALL"),
     };
-    let scale = |table| {
-        format!(
-            "greatest(1, pg_relation_size('oncekey.{table}') / (current_setting('block_size')::bigint * {pages}.0))"
-        )
-    };
-    let (keys_scale, queue_scale) = (scale("idempotency_keys"), scale("idempotency_queue"));
+    let keys_scale = format!(
+        "greatest(1, pg_relation_size('oncekey.idempotency_keys') / (current_setting('block_size')::bigint * {pages}.0))"
+    );
     let time = |time: Timestamp| format!("(timestamptz 'epoch' + interval '{} microseconds')", time.as_micros());
     let now = session.server().clock_override().map_or_else(|| "statement_timestamp()".to_owned(), |now| time(now.0));
     let age = |time| format!("(extract(epoch FROM {now} - {time}) * 1000000)::bigint");
@@ -51,9 +42,8 @@ fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> 
 
          SELECT (count(*) FILTER (WHERE state = 'completed') * {keys_scale})::bigint,
              (count(*) FILTER (WHERE state = 'failed') * {keys_scale})::bigint,
-             CASE WHEN {keys_scale} = 1 THEN count(*) FILTER (WHERE {IS_QUEUED}) END,
              pg_total_relation_size('oncekey.idempotency_keys') + pg_total_relation_size('oncekey.idempotency_nodes')
-                 + pg_total_relation_size('oncekey.idempotency_audit') + pg_total_relation_size('oncekey.idempotency_queue')
+                 + pg_total_relation_size('oncekey.idempotency_audit')
          FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 / {keys_scale}) WHERE {visible};
 
          WITH running AS (
@@ -73,44 +63,26 @@ fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> 
          WITH expired AS (
              SELECT expires_at, namespace FROM oncekey.idempotency_keys WHERE expires_at <= {now} ORDER BY expires_at LIMIT 1000
          )
-         SELECT {oldest_expiry} FROM expired WHERE {visible};
-
-         WITH next AS (
-             (SELECT enqueued_at FROM oncekey.idempotency_queue WHERE {visible} AND due_at IS NOT NULL
-              ORDER BY due_at LIMIT (SELECT {MAX_RETRIES}))
-             UNION ALL
-             (SELECT enqueued_at FROM oncekey.idempotency_queue
-              WHERE {visible} AND due_at IS NULL AND enqueued_at >= {queue_start} ORDER BY enqueued_at LIMIT 1)
-         )
-         SELECT (count(*) * {queue_scale})::bigint, (count(*) FILTER (WHERE due_at IS NULL) * {queue_scale})::bigint,
-             {oldest_queued}
-         FROM oncekey.idempotency_queue TABLESAMPLE SYSTEM (100 / {queue_scale}) WHERE {visible}",
+         SELECT {oldest_expiry} FROM expired WHERE {visible}",
         oldest_claim = age("min(started_at) FILTER (WHERE is_live)"),
         oldest_expiry = age("min(expires_at)"),
-        oldest_queued = age("least(min(enqueued_at), (SELECT min(enqueued_at) FROM next))"),
-        queue_start = time(queue_start),
     )
 }
 
 /// See [`oncekey_store::Store::stats`].
-pub(crate) async fn read(session: &Session, counting: Counting, queue_start: Timestamp) -> Result<Gauges, PgError> {
-    let rows = session.read_simple(&statements(session, counting, queue_start)).await?;
-    let [sample, claims, expired, queue] = &rows[..] else {
+pub(crate) async fn read(session: &Session, counting: Counting) -> Result<Gauges, PgError> {
+    let rows = session.read_simple(&statements(session, counting)).await?;
+    let [sample, claims, expired] = &rows[..] else {
         return Err(PgError::Other("statistics query returned an unexpected number of rows"));
     };
-    let [completed, failed, queued, bytes] = parse(sample);
+    let [completed, failed, bytes] = parse(sample);
     let [live, unknown, oldest_processing] = parse(claims);
     let [oldest_expired] = parse(expired);
-    let [backlog, never_reserved, oldest_queued] = parse(queue);
-    // If the records are sampled, the queue gives a better estimate of the queued ones.
-    let processing = live.unwrap_or(0) + queued.or(never_reserved).unwrap_or(0);
-    let counts = [Some(processing), completed, failed, unknown].map(Option::unwrap_or_default);
+    let counts = [live, completed, failed, unknown].map(Option::unwrap_or_default);
     Ok(Gauges {
         stats: Stats::new(counts, bytes.unwrap_or(0)),
         oldest_processing: oldest_processing.map(Duration::from_micros),
         oldest_expired: oldest_expired.map(Duration::from_micros),
-        backlog: backlog.unwrap_or(0),
-        oldest_queued: oldest_queued.map(Duration::from_micros),
     })
 }
 

@@ -10,18 +10,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer, check_in_service};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
-    RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
+    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use tokio_postgres::types::Type;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::queue::Queue;
 use crate::records::changes::{Change, ChangeResult, Finish};
 use crate::records::reader::Reader;
 use crate::records::writer::Writer;
@@ -38,9 +37,6 @@ const MAX_ATTEMPTS: u32 = 5;
 pub struct PostgresStore {
     /// Writes claims and outcomes.
     changes: Writer,
-    /// Writes claims with requests, so that large or numerous requests do not delay the other claims.
-    enqueues: Writer,
-    queue: Queue,
     /// For short statements. Each session is shared with one of the `readers`.
     lookups: Vec<Arc<Session>>,
     readers: Vec<Reader>,
@@ -71,8 +67,6 @@ impl PostgresStore {
         let lookups: Vec<_> = (0..lookup_count).map(|_| Arc::new(Session::new(&server))).collect();
         Ok(Self {
             changes: Writer::start(&server),
-            enqueues: Writer::start(&server),
-            queue: Queue::new(&server),
             readers: lookups.iter().cloned().map(Reader::start).collect(),
             lookups,
             next: AtomicUsize::new(0),
@@ -110,21 +104,14 @@ impl Store for PostgresStore {
     }
 
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        let writer = if claim.request.is_some() { &self.enqueues } else { &self.changes };
-        if claim.is_confirmation() {
-            writer.require_confirmation();
-        }
         let claim = Arc::new(claim);
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {
-            let existing = match writer.run(Change::Claim(claim.clone())).await? {
+            let existing = match self.changes.run(Change::Claim(claim.clone())).await? {
                 Some(ChangeResult::Written { attempt, now, .. }) => return Ok(ClaimResult::Granted { attempt, now }),
                 Some(ChangeResult::Exists(found)) => Some(*found),
                 None => self.get(id).await?,
             };
-            if existing.is_none() && claim.must_exist {
-                return Err(StoreError::record_missing());
-            }
             // The conflicting record was deleted meanwhile, so try again.
             let Some(found) = existing else { continue };
             if found.record.identity != claim.identity {
@@ -196,34 +183,6 @@ impl Store for PostgresStore {
         Ok(settings.guarantee())
     }
 
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.queue.reserve(limit, reserve_for, except).await.map_err(PgError::into_write_error)
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.queue.queued_bytes(scope).await.map_err(PgError::not_applied)
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        if self.queue.reschedule(id, token, schedule).await.map_err(PgError::into_write_error)? {
-            return Ok(true);
-        }
-        // If the token matches and the request exists, only an application's row lock can have
-        // prevented the write. Return an error, because `false` would mean that retrying is pointless.
-        let is_running =
-            self.get(id).await?.is_some_and(|found| found.record.token == token && may_be_held(&found.record));
-        if is_running && self.queue_entry(id).await?.is_some() { Err(PgError::Held.not_applied()) } else { Ok(false) }
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        self.queue.entry(id).await.map_err(PgError::not_applied)
-    }
-
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let before = Cursor::upper_bound(cursor.as_ref())?;
         listing::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied)
@@ -244,7 +203,7 @@ impl Store for PostgresStore {
     }
 
     async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
-        stats::read(&self.scans, counting, self.queue.start()).await.map_err(PgError::not_applied)
+        stats::read(&self.scans, counting).await.map_err(PgError::not_applied)
     }
 
     fn transfer(&self) -> Result<&dyn Transfer, StoreError> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, BytesMut};
 use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::queue::FOREVER;
+use oncekey_store::FOREVER;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, accepts, to_sql_checked};
 
 /// A parameter with an explicit type, so the server need not infer it.

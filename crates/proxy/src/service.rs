@@ -1,8 +1,6 @@
 //! Joins the server to the upstream client through the idempotency layer.
 
 use http::Request;
-use oncekey_store::ReservedOperation;
-use oncekey_tower::internal::Call;
 use oncekey_tower::{Idempotency, IdempotencyLayer};
 use tower::{Layer as _, Service};
 
@@ -19,11 +17,6 @@ impl ProxyService {
     /// Protects `upstream` with `layer`.
     pub fn new(layer: &IdempotencyLayer, upstream: Upstream) -> Self {
         Self(layer.layer(upstream))
-    }
-
-    /// Rebuilds the call of a queued operation. See [`Idempotency::rebuild_fn`].
-    pub fn rebuild_call(&self, reserved: &ReservedOperation) -> Result<Call, String> {
-        self.0.rebuild_fn()(reserved)
     }
 }
 

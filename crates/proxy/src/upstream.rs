@@ -68,7 +68,6 @@ use self::error::SendError;
 pub use self::error::UpstreamError;
 pub use self::options::{Endpoint, HostHeader, HttpVersion, KeepAlive, KeyHeader, TraceHooks, UpstreamOptions};
 use self::request::PreparedRequest;
-pub use self::request::persist_client_info;
 use self::stream_cutoff::StreamCutoff;
 use self::transport::RawResponse;
 use crate::drain::Drain;

@@ -9,20 +9,17 @@
 //! | Key | Type | Content |
 //! |---|---|---|
 //! | `r:ID` | String | A record |
-//! | `running`, `queued`, `unknown` | Sorted set | The IDs of the records in that state, by claim time |
+//! | `running`, `unknown` | Sorted set | The IDs of the records in that state, by claim time |
 //! | `expiring` | Sorted set | The IDs of unknown records, by expiry |
 //! | `totals` | Hash | The number and size of completed and failed records, by expiry period |
 //! | `owners` | Hash | The expiry of each node's lease |
-//! | `waiting`, `later` | Sorted set | Queued operations that are ready, and those that are delayed |
-//! | `served` | String | The scope whose queued operation was reserved last |
 //! | `trail` | Sorted set | The audit log |
 
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-use oncekey_core::{Namespace, OperationId, Scope};
-use sha2::{Digest, Sha256};
+use oncekey_core::{Namespace, OperationId};
 
 /// The number of buckets in a cluster. Changing it would make existing records unreachable.
 pub const BUCKETS: u8 = 64;
@@ -165,19 +162,6 @@ impl Keys {
 /// Returns the hash tag that maps all keys of a bucket to one slot.
 fn tag(prefix: &str, bucket: u8) -> String {
     format!("{{{prefix}:{bucket}}}:")
-}
-
-/// Identifies a namespace and scope in the queue. Eight bytes suffice, since a collision is
-/// unlikely and only merges two scopes.
-pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
-    let mut digest = Sha256::new();
-    for part in [namespace.as_str(), scope.source(), scope.value()] {
-        digest.update((part.len() as u64).to_be_bytes());
-        digest.update(part.as_bytes());
-    }
-    let mut short = [0; 8];
-    short.copy_from_slice(&digest.finalize()[..8]);
-    short
 }
 
 /// Returns a bucket's cluster slot: CRC16 (XMODEM) of the hash tag, modulo 16384.

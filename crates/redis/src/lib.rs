@@ -1,7 +1,7 @@
 //! The oncekey store for Redis and Valkey: standalone, Sentinel or Cluster.
 //!
 //! Each record is one binary string, shared by all oncekey nodes. Completed and failed records are
-//! *settled*: they are in no index, and Redis expires them itself. Only running, queued and unknown
+//! *settled*: they are in no index, and Redis expires them itself. Only running and unknown
 //! records are indexed.
 //!
 //! Concurrent claims share one script call, and so do the outcomes of first attempts. Every other change
@@ -42,7 +42,6 @@ mod listing;
 mod locks;
 mod options;
 mod preflight;
-mod queue;
 mod records;
 mod schema;
 mod scripts;

@@ -1,6 +1,6 @@
 //! Lists records in two stages, applying the filter after reading each record.
 //!
-//! Running, queued and unknown records come from their indexes, by the server time of their latest claim.
+//! Running and unknown records come from their indexes, by the server time of their latest claim.
 //! Completed and failed records, which are called settled, are in no index. They follow in the order that
 //! SCAN finds them. A record that settles in between can appear in both stages, but it is not missed.
 //! The scan also yields the records that their index has lost, for example to eviction.
@@ -58,11 +58,9 @@ async fn add_indexed(
     page: &mut Page,
 ) -> Result<bool, Error> {
     let indexes: &[&str] = match filter.state {
-        None => &["running", "queued", "unknown"],
-        Some(State::Processing) if filter.owner.is_some() => &["running"],
-        Some(State::Processing) => &["running", "queued"],
+        Some(State::Processing) => &["running"],
         // A running record is effectively unknown once its claim has expired.
-        Some(State::Unknown) => &["running", "unknown"],
+        None | Some(State::Unknown) => &["running", "unknown"],
         Some(State::Completed | State::Failed) => &[],
     };
     let mut members = IndexScan::new(client, indexes, TIEBREAK_LEN, cursor)?;
@@ -147,7 +145,6 @@ async fn is_indexed(client: &RedisClient, record: &Record) -> Result<bool, Error
     let index = match record.state {
         State::Completed | State::Failed => return Ok(false),
         State::Unknown => "unknown",
-        State::Processing if record.is_queued() => "queued",
         State::Processing => "running",
     };
     let id = record.identity.id();

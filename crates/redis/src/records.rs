@@ -56,7 +56,7 @@ pub(crate) struct StoredRecord {
 impl StoredRecord {
     /// Decodes the record without its response.
     pub(crate) fn metadata(&self) -> Result<RecordSnapshot, Error> {
-        let (record, _) = self.value.decode()?;
+        let record = self.value.decode()?;
         Ok(RecordSnapshot { record, response: None, owner_alive: self.owner_alive, now: self.now })
     }
 
@@ -65,10 +65,9 @@ impl StoredRecord {
         Ok(RecordSnapshot { response: self.value.response()?, ..self.metadata()? })
     }
 
-    /// Returns the header if the record is `processing` and not queued.
+    /// Returns the header if the record is `processing`.
     pub(crate) fn running(&self) -> Option<Header> {
-        let header = self.value.header().ok()?;
-        (header.state == State::Processing && header.owner != OwnerId::UNASSIGNED).then_some(header)
+        self.value.header().ok().filter(|header| header.state == State::Processing)
     }
 
     /// Returns whether the record has a valid claim. This works even if its details are corrupt.

@@ -31,25 +31,20 @@ pub(crate) async fn read(client: &RedisClient, counting: Counting) -> Result<Gau
             *total.stats.records.entry(state).or_default() += count;
         }
         total.stats.bytes += gauges.stats.bytes;
-        total.backlog += gauges.backlog;
         total.oldest_processing = total.oldest_processing.max(gauges.oldest_processing);
         total.oldest_expired = total.oldest_expired.max(gauges.oldest_expired);
-        total.oldest_queued = total.oldest_queued.max(gauges.oldest_queued);
     }
     Ok(total)
 }
 
 async fn read_bucket(client: &RedisClient, bucket: u8, claim_limit: usize) -> Result<Gauges, Error> {
     // `scripts/gauges.lua` describes the elements of the reply.
-    let [now, running, queued, unknown, completed, failed, bytes, earliest_expiry, backlog, earliest_enqueue] =
+    let [now, running, unknown, completed, failed, bytes, earliest_expiry] =
         client.run(client.script(&GAUGES, bucket)).await?.into_array()?;
     let (now, running) = (now.time()?, running.count()?);
-    let mut gauges = Gauges { backlog: backlog.count()?, ..Gauges::default() };
+    let mut gauges = Gauges::default();
     if earliest_expiry != Value::Nil && earliest_expiry.score()? <= now {
         gauges.oldest_expired = Some(now.since(earliest_expiry.score()?));
-    }
-    if earliest_enqueue != Value::Nil {
-        gauges.oldest_queued = Some(now.since(earliest_enqueue.time()?));
     }
 
     // The `running` index also holds claims that have expired but have not been swept yet.
@@ -72,7 +67,7 @@ async fn read_bucket(client: &RedisClient, bucket: u8, claim_limit: usize) -> Re
         }
     }
 
-    let counts = [running - expired + queued.count()?, completed.count()?, failed.count()?, unknown.count()? + expired];
+    let counts = [running - expired, completed.count()?, failed.count()?, unknown.count()? + expired];
     gauges.stats = Stats::new(counts, bytes.count()? + BYTES_PER_KEY * counts.iter().sum::<u64>());
     Ok(gauges)
 }

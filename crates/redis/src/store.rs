@@ -6,18 +6,16 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::{join, join_all};
-use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
-    RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
+    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use tokio::task::JoinSet;
 
 use crate::connection::{Call, RedisClient};
-use crate::keys;
 use crate::options::RedisOptions;
-use crate::queue::{self, Scheduler};
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
 use crate::records::{self, claims, outcomes, scan, sweep, update};
@@ -32,9 +30,6 @@ pub struct RedisStore {
     claims: Batcher,
     outcomes: Batcher,
     listener: CompletionListener,
-    scheduler: Scheduler,
-    /// Serves reservations that skip a scope, which its queue lengths leave out.
-    except_scheduler: Scheduler,
     /// Aborted when the store is dropped.
     _tasks: JoinSet<()>,
 }
@@ -64,8 +59,6 @@ impl RedisStore {
             client,
             info,
             listener: CompletionListener::default(),
-            scheduler: Scheduler::default(),
-            except_scheduler: Scheduler::default(),
             _tasks: tasks,
         })
     }
@@ -130,30 +123,6 @@ impl Store for RedisStore {
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         Ok(guarantee::guarantee(&self.client).await?)
-    }
-
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let scheduler = if except.is_some() { &self.except_scheduler } else { &self.scheduler };
-        let except = except.map(|scope| keys::scope_digest(&self.info.namespace, scope));
-        Ok(scheduler.reserve(&self.client, except.as_slice().as_flattened(), limit, reserve_for).await?)
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        let scope = scope.map(|scope| keys::scope_digest(&self.info.namespace, scope));
-        Ok(queue::queued_bytes(&self.client, scope).await?)
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        Ok(queue::reschedule(&self.client, id, token, schedule).await?)
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        Ok(queue::entry(&self.client, id).await?)
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {

@@ -35,7 +35,6 @@ mod error;
 mod guarantee;
 mod listing;
 mod options;
-mod queue;
 mod records;
 mod row;
 mod schema;

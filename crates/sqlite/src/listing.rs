@@ -22,9 +22,6 @@ pub(crate) fn list(
     // Processing and unknown records are rare, and are found through their partial index. A search for
     // `unknown` also reads `processing` rows, because an expired claim counts as unknown.
     let (index, has_state) = match filter.state {
-        Some(State::Processing) if filter.owner.is_some() => {
-            ("INDEXED BY records_open", format!("{IS_OPEN} AND state = ?8 AND is_queued = 0"))
-        }
         Some(State::Processing | State::Unknown) => {
             ("INDEXED BY records_open", format!("{IS_OPEN} AND (state = ?8 OR state = 'processing')"))
         }

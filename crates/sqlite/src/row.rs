@@ -83,7 +83,7 @@ pub(crate) fn insert(connection: &Connection, seq: Option<i64>, record: &Record)
         identity.key().as_str(),
         record.state.name(),
         record.token.as_bytes(),
-        record.owner.as_column(),
+        record.owner.as_bytes(),
         fingerprint.digest(),
         fingerprint.recipe().to_string(),
         origin.route,

@@ -1,11 +1,7 @@
 //! Record counts and other values for monitoring.
 //!
-//! Running records are few and are counted by index. Finished and queued records are counted up to
-//! a limit and estimated from samples beyond it. Exact stored counters would add a page to every
-//! commit.
-//!
-//! Queued and running records are both stored as `processing`, and the `is_queued` column is true for the
-//! queued ones.
+//! Running records are few and are counted by index. Finished records are counted up to a limit and estimated from
+//! samples beyond it. Exact stored counters would add a page to every commit.
 
 use std::fs;
 use std::path::Path;
@@ -30,16 +26,13 @@ static COUNT: Statement = Statement::new(|| {
         "WITH running AS (
              SELECT started, deadline > ?2 AND ifnull(alive_until > ?2, FALSE) AS is_live
              FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
-             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND namespace = ?1 LIMIT ?3
+             WHERE {IS_OPEN} AND state = 'processing' AND namespace = ?1 LIMIT ?3
          ), unknown AS (
              SELECT 1 FROM records INDEXED BY records_open
              WHERE {IS_OPEN} AND state = 'unknown' AND namespace = ?1 LIMIT ?3
          ), finished AS (
              SELECT iif(namespace = ?1, state, NULL) AS state FROM records INDEXED BY records_expiry
              WHERE expires IS NOT NULL LIMIT ?3
-         ), backlog AS (
-             SELECT due_at IS NULL OR (SELECT is_queued FROM records WHERE records.id = queue.id) AS is_queued
-             FROM queue INDEXED BY queue_order WHERE namespace = ?1 LIMIT ?3
          ), expiring AS (
              SELECT expires, namespace FROM records INDEXED BY records_expiry
              WHERE expires <= ?2 ORDER BY expires LIMIT 1000
@@ -50,14 +43,12 @@ static COUNT: Statement = Statement::new(|| {
              (SELECT count(*) FROM unknown),
              (SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'), count(*)
               FROM finished),
-             (SELECT count(*) FILTER (WHERE is_queued), count(*) FROM backlog),
              (SELECT min(expires) FROM expiring WHERE namespace = ?1),
-             (SELECT min(enqueued_at) FROM queue INDEXED BY queue_age WHERE namespace = ?1),
              (SELECT page_count * page_size FROM pragma_page_count, pragma_page_size)"
     )
 });
 
-/// Estimates the completed, failed and queued records of the namespace `?1`. It divides the row IDs into
+/// Estimates the completed and failed records of the namespace `?1`. It divides the row IDs into
 /// 200 equal ranges and counts among the first 50 of each.
 const ESTIMATE: &str = "\
     WITH RECURSIVE bounds (first, last) AS (
@@ -67,7 +58,7 @@ const ESTIMATE: &str = "\
         UNION ALL SELECT start + length, length FROM ranges, bounds WHERE start + length <= last
     )
     SELECT ifnull(sum(length) FILTER (WHERE state = 'completed'), 0) / 50,
-        ifnull(sum(length) FILTER (WHERE state = 'failed'), 0) / 50, ifnull(sum(length) FILTER (WHERE is_queued), 0) / 50
+           ifnull(sum(length) FILTER (WHERE state = 'failed'), 0) / 50
     FROM ranges CROSS JOIN records NOT INDEXED WHERE seq >= start AND seq < start + 50 AND namespace = ?1";
 
 /// See [`oncekey_store::Store::stats`]. Counts are exact below `limit`. The size includes the write-ahead log.
@@ -80,41 +71,28 @@ pub(crate) fn read(
 ) -> Result<Gauges, Error> {
     let mut count = connection.prepare_cached(&COUNT)?;
     let columns = count.query_row(params![namespace.as_str(), now.as_micros(), limit], |row| row.try_into())?;
-    let (
-        live,
-        expired_claims,
-        first_started,
-        unknown,
-        mut completed,
-        mut failed,
-        finished,
-        mut queued,
-        mut backlog,
-        first_expiry,
-        first_enqueued,
-        bytes,
-    ): (i64, i64, _, i64, i64, i64, i64, i64, i64, _, _, i64) = columns;
-    if finished.max(backlog) >= limit {
-        let estimates: (i64, i64, i64) = connection.query_row(ESTIMATE, [namespace.as_str()], |row| row.try_into())?;
-        if finished >= limit {
-            (completed, failed) = (estimates.0, estimates.1);
-        }
-        if backlog >= limit {
-            // The estimate omits running operations, which are a negligible part of a backlog this large.
-            queued = queued.max(estimates.2);
-            backlog = backlog.max(queued);
-        }
+    let (live, expired_claims, first_started, unknown, mut completed, mut failed, finished, first_expiry, bytes): (
+        i64,
+        i64,
+        _,
+        i64,
+        i64,
+        i64,
+        i64,
+        _,
+        i64,
+    ) = columns;
+    if finished >= limit {
+        (completed, failed) = connection.query_row(ESTIMATE, [namespace.as_str()], |row| row.try_into())?;
     }
     let mut wal = database.as_os_str().to_owned();
     wal.push("-wal");
     let bytes = bytes.unsigned_abs() + fs::metadata(wal).map_or(0, |metadata| metadata.len());
     let age = |time: Option<i64>| time.map(|time| now.since(Timestamp::from_micros(time)));
     Ok(Gauges {
-        stats: Stats::new([live + queued, completed, failed, unknown + expired_claims].map(i64::unsigned_abs), bytes),
+        stats: Stats::new([live, completed, failed, unknown + expired_claims].map(i64::unsigned_abs), bytes),
         oldest_processing: age(first_started),
         oldest_expired: age(first_expiry),
-        backlog: backlog.unsigned_abs(),
-        oldest_queued: age(first_enqueued),
     })
 }
 
@@ -150,18 +128,5 @@ mod tests {
         let exact =
             read(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 1_000_000).expect("gauges");
         assert_eq!((exact.stats.records["completed"], exact.stats.records["failed"]), (179_995, 20_000));
-
-        // Turn every sixth record into a queued operation.
-        connection
-            .execute_batch(
-                "UPDATE records SET state = 'processing', ended = NULL, expires = NULL, \
-                     owner = NULL WHERE seq % 6 = 1;
-                 INSERT INTO queue SELECT seq, id, token, 1, 'default', 's s', 0, NULL FROM records WHERE is_queued",
-            )
-            .expect("enqueue");
-        let gauges =
-            read(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 10_000).expect("gauges");
-        assert!(gauges.stats.records["processing"].abs_diff(33_333) < 33_333 / 10, "{gauges:?}");
-        assert_eq!((gauges.backlog, gauges.oldest_processing), (gauges.stats.records["processing"], None));
     }
 }

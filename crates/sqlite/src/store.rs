@@ -5,12 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
-    Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo,
-    SweepStats, Update, WriteResult,
+    Outcome, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use rusqlite::Connection;
 
@@ -19,7 +18,7 @@ use crate::connection::writer::Writer;
 use crate::connection::{self, DatabaseFile};
 use crate::error::Error;
 use crate::records::{self, claims, outcomes, sweep, update};
-use crate::{SqliteOptions, audit_log, guarantee, listing, queue, row, schema, stats};
+use crate::{SqliteOptions, audit_log, guarantee, listing, row, schema, stats};
 
 /// The attempts for a claim whose conflicting record keeps being deleted.
 const MAX_CLAIM_ATTEMPTS: u32 = 5;
@@ -102,11 +101,11 @@ impl Store for SqliteStore {
     }
 
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        let (id, size) = (claim.identity.id(), claim.request.as_ref().map_or(0, |request| request.0.len()));
+        let id = claim.identity.id();
         let claim = Arc::new(claim);
         for _ in 0..MAX_CLAIM_ATTEMPTS {
             let claim = claim.clone();
-            let result = self.writer.run(Some(id), size, move |connection, now| claims::claim(connection, &claim, now));
+            let result = self.writer.run(Some(id), 0, move |connection, now| claims::claim(connection, &claim, now));
             let found = match result.await? {
                 ClaimResult::Exists(found) => *found,
                 granted @ ClaimResult::Granted { .. } => return Ok(granted),
@@ -164,44 +163,6 @@ impl Store for SqliteStore {
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         let path = self.database.path.clone();
         self.writer.run(None, 0, move |connection, _| guarantee::read(connection, &path)).await
-    }
-
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let (mut operations, mut missing) = (Vec::new(), limit);
-        // Operations that cannot be loaded count against the limit, so another batch must replace them.
-        while missing > 0 {
-            let (namespace, except) = (self.info.namespace.clone(), except.map(queue::scope_name));
-            let reserve = move |connection: &Connection, now: Timestamp| {
-                queue::reserve(connection, &namespace, missing, now.after(reserve_for), except.as_deref(), now)
-            };
-            let reserved = self.writer.run(None, 0, reserve).await?;
-            let count = reserved.len();
-            let loaded =
-                self.read(&self.lookups, move |connection, _, now| queue::load(connection, &reserved, now)).await?;
-            missing = u32::try_from(count - loaded.len()).unwrap_or(0);
-            operations.extend(loaded);
-        }
-        Ok(operations)
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        let scope = scope.map(queue::scope_name).unwrap_or_default();
-        self.read(&self.lookups, move |connection, namespace, _| queue::bytes(connection, namespace, &scope)).await
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.writer
-            .run(Some(id), 0, move |connection, now| queue::reschedule(connection, id, token, schedule, now))
-            .await
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        self.read(&self.lookups, move |connection, namespace, _| queue::entry(connection, namespace, id)).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {

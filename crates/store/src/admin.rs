@@ -323,8 +323,8 @@ fn decide(
         }
         AdminAction::Purge if change::is_live(record, *owner_alive, *now) => return Err(ActionResult::Live),
         AdminAction::Purge => {
-            // The claim is not live, so a `processing` record is effectively unknown unless it is queued.
-            let claim_expired = record.state == State::Processing && !record.is_queued();
+            // The claim is not live, so a `processing` record is effectively unknown.
+            let claim_expired = record.state == State::Processing;
             return Ok((if claim_expired { State::Unknown } else { record.state }, None));
         }
         AdminAction::Resolve(Resolution::Completed { response, token }) => {
@@ -343,5 +343,5 @@ fn decide(
     if response.is_some() && !has_keys && record.fingerprint.ciphertext().is_some() {
         return Err(ActionResult::Encrypted);
     }
-    Ok((before, Some(FullRecord { record: Record { token, ..resolved }, response, queued: None })))
+    Ok((before, Some(FullRecord { record: Record { token, ..resolved }, response })))
 }

@@ -12,10 +12,9 @@ use std::time::Duration;
 
 use oncekey_core::record::Times;
 use oncekey_core::{
-    EffectiveState, Event, OwnerId, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
+    EffectiveState, Event, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
 };
 
-use crate::queue::{FOREVER, RetrySchedule};
 use crate::record::Claim;
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
@@ -31,16 +30,14 @@ pub enum ClaimChange {
         /// The attempt that was granted.
         attempt: u32,
     },
-    /// The existing record prevents the claim, or a record that [must exist](Claim::must_exist) is missing.
+    /// The existing record prevents the claim.
     Exists,
 }
 
 /// Applies a claim. `existing` is the record with the same identity and whether its owner's lease
 /// is valid at `now`.
 pub fn on_claim(existing: Option<(&Record, bool)>, claim: &Claim, now: Timestamp) -> ClaimChange {
-    let Some((record, owner_alive)) = existing else {
-        return if claim.must_exist { ClaimChange::Exists } else { put_claim(None, claim, now) };
-    };
+    let Some((record, owner_alive)) = existing else { return put_claim(None, claim, now) };
     if record.token == claim.token && record.state == State::Processing {
         return ClaimChange::AlreadyGranted { attempt: record.attempts };
     }
@@ -61,7 +58,6 @@ fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimC
     let Ok(state) = transition(previous.map(|record| record.state), Event::Claim, TOKEN_ACCEPTED) else {
         return ClaimChange::Exists;
     };
-    let is_queued = claim.owner == OwnerId::UNASSIGNED;
     let previous_attempts = previous.map_or(0, |record| record.attempts);
     ClaimChange::Put(Box::new(Record {
         identity: claim.identity.clone(),
@@ -77,12 +73,11 @@ fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimC
             created: previous.map_or(now, |record| record.times.created),
             started: now,
             ended: None,
-            deadline: now.after(if is_queued { FOREVER } else { claim.lifetimes.run }),
+            deadline: now.after(claim.lifetimes.run),
             expires: None,
         },
         response_status: None,
-        // Enqueuing does not count as an attempt.
-        attempts: if is_queued { previous_attempts } else { previous_attempts.saturating_add(1) },
+        attempts: previous_attempts.saturating_add(1),
         replays: previous.map_or(0, |record| record.replays),
         cause: claim.cause,
         transactional: claim.transactional,
@@ -94,7 +89,7 @@ fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimC
 pub enum OutcomeChange {
     /// Store this record together with the outcome's response.
     Put(Box<Record>),
-    /// Delete the record and its queued request.
+    /// Delete the record.
     Delete,
     /// An earlier call succeeded. Contains the record's expiry time.
     AlreadyWritten(Timestamp),
@@ -136,22 +131,6 @@ fn finish(record: &Record, event: Event, state: State, status: Option<u16>, now:
     ended
 }
 
-/// Requeues an operation that was started under `token`. Returns `None` if the record has another
-/// token or has finished.
-pub fn on_reschedule(record: &Record, token: Token, schedule: RetrySchedule, now: Timestamp) -> Option<Record> {
-    if record.token != token || record.state != State::Processing {
-        return None;
-    }
-    let times = Times { started: now, deadline: now.after(FOREVER), ..record.times };
-    Some(Record {
-        owner: OwnerId::UNASSIGNED,
-        times,
-        attempts: schedule.attempts,
-        transactional: false,
-        ..record.clone()
-    })
-}
-
 /// Returns when a lease that is renewed at `now` expires. An ended lease expires in the distant past,
 /// so that it stays ended even if the clock goes back.
 pub fn lease_expiry(now: Timestamp, lease: Duration) -> Timestamp {
@@ -165,15 +144,14 @@ pub fn current_state(record: &Record, owner_alive: bool, now: Timestamp) -> Opti
     let trust_clock = true;
     match effective_state(record, now, owner_alive, trust_clock) {
         EffectiveState::Absent => None,
-        EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
+        EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
         EffectiveState::Completed => Some(State::Completed),
         EffectiveState::Failed => Some(State::Failed),
         EffectiveState::Unknown => Some(State::Unknown),
     }
 }
 
-/// Returns whether the record is `processing` under a claim that is valid at `now`. Queued
-/// operations have no live claim.
+/// Returns whether the record is `processing` under a claim that is valid at `now`.
 pub fn is_live(record: &Record, owner_alive: bool, now: Timestamp) -> bool {
     let trust_clock = false; // Record expiry is irrelevant here.
     effective_state(record, now, owner_alive, trust_clock) == EffectiveState::Processing
@@ -185,7 +163,7 @@ pub fn is_live(record: &Record, owner_alive: bool, now: Timestamp) -> bool {
 /// A claim is *safe to retry* if the application's writes can only commit together with the record,
 /// through `oncekey.complete`, and no earlier attempt has an unknown outcome.
 pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Option<Record> {
-    if record.is_queued() || is_live(record, owner_alive, now) {
+    if is_live(record, owner_alive, now) {
         return None;
     }
     let event =

@@ -19,7 +19,7 @@ use crate::store::{Expected, Update};
 /// The number of records or audit entries to read or write in one call.
 pub const PAGE_RECORDS: u16 = 500;
 
-/// The size at which the records for one call are complete, in bytes of responses and requests.
+/// The size at which the records for one call are complete, in bytes of responses.
 pub const PAGE_BYTES: usize = 4 * 1024 * 1024;
 
 /// The number of responses that an export reads concurrently.
@@ -47,16 +47,11 @@ impl StoreHandle {
         records.try_filter_map(|record| std::future::ready(Ok(record)))
     }
 
-    /// Adds the response and the queued request. Returns `None` if the record has expired meanwhile.
+    /// Adds the response. Returns `None` if the record has expired meanwhile.
     async fn load(&self, listed: RecordSnapshot) -> Result<Option<FullRecord>, StoreError> {
         let id = listed.record.identity.id();
         let found = if listed.record.response_status.is_some() { self.backend().get(id).await? } else { Some(listed) };
-        let Some(RecordSnapshot { record, response, .. }) = found else { return Ok(None) };
-        let queued = match record.state {
-            State::Processing | State::Unknown => self.backend().queue_entry(id).await?,
-            State::Completed | State::Failed => None,
-        };
-        Ok(Some(FullRecord { record, response, queued }))
+        Ok(found.map(|RecordSnapshot { record, response, .. }| FullRecord { record, response }))
     }
 
     /// Inserts the records that do not exist yet. They must belong to this namespace.

@@ -19,7 +19,7 @@
 //!
 //! # Encrypted data
 //!
-//! Responses (headers, body and trailers), fingerprints with their recipes, and queued requests are
+//! Responses (headers, body and trailers) and fingerprints with their recipes are
 //! encrypted. Each value has its own key, derived from a configured key, 32 random bytes and the
 //! record ID. A response is also bound to its status, the claim token and the record state.
 //!

@@ -20,18 +20,7 @@ pub enum StoreError {
     Misconfigured(#[source] Box<dyn Error + Send + Sync>),
 }
 
-#[doc(hidden)]
 impl StoreError {
-    /// Returns the `NotApplied` error for a claim with [`must_exist`](crate::Claim::must_exist) that found no record.
-    pub fn record_missing() -> Self {
-        Self::NotApplied(Box::new(RecordMissingError))
-    }
-
-    /// Returns whether this is [`record_missing`](Self::record_missing), which is not a failure of the store.
-    pub fn is_record_missing(&self) -> bool {
-        matches!(self, Self::NotApplied(source) if source.is::<RecordMissingError>())
-    }
-
     pub(crate) fn is_out_of_service(&self) -> bool {
         matches!(self, Self::Misconfigured(source) if source.is::<OutOfServiceError>())
     }
@@ -41,7 +30,3 @@ impl StoreError {
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct OutOfServiceError(pub(crate) String);
-
-#[derive(Debug, thiserror::Error)]
-#[error("the record was deleted before it could be claimed")]
-struct RecordMissingError;

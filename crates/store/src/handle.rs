@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::sql::Schema;
-use oncekey_core::{Event, Namespace, OperationId, OwnerId, RecordedResponse, Scope, State, Timestamp, Token};
+use oncekey_core::{Event, Namespace, OperationId, OwnerId, RecordedResponse, State, Timestamp, Token};
 use tokio::time::Instant;
 
 use crate::audit::{AuditFilter, AuditPage};
@@ -17,8 +17,7 @@ use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 use crate::locks::OperationLocks;
-use crate::queue::RetrySchedule;
-use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult};
+use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::store::{Expected, Store, SweepStats, Update};
 
 /// The client of a [`Store`]. It adds metrics, operator actions and, optionally, encryption and locks.
@@ -33,7 +32,7 @@ use crate::store::{Expected, Store, SweepStats, Update};
 /// # async fn main() -> Result<(), oncekey_store::StoreError> {
 /// let store = StoreHandle::from(MemoryStore::default());
 /// assert_eq!(store.describe(), "memory");
-/// assert_eq!(store.stats().await?.backlog, 0);
+/// assert_eq!(store.stats().await?.oldest_processing, None);
 /// # Ok(())
 /// # }
 /// ```
@@ -87,7 +86,7 @@ impl Drop for CallTimer<'_> {
 
 /// Encrypts and decrypts stored values. The `encryption` feature provides the only implementation.
 pub(crate) trait Cipher: Send + Sync {
-    /// Encrypts the fingerprint and any queued request.
+    /// Encrypts the fingerprint.
     fn encrypt_claim(&self, claim: &mut Claim) -> Result<(), StoreError>;
 
     /// Encrypts a response so that only a record with this ID, token and state can decrypt it.
@@ -101,9 +100,6 @@ pub(crate) trait Cipher: Send + Sync {
 
     /// On error, the record stays [marked as encrypted](RecordSnapshot::is_encrypted).
     fn decrypt_record(&self, found: &mut RecordSnapshot) -> Result<(), Box<dyn Error>>;
-
-    /// Decrypts the record and its request.
-    fn decrypt_operation(&self, reserved: &mut ReservedOperation) -> Result<(), Box<dyn Error>>;
 }
 
 #[doc(hidden)]
@@ -243,8 +239,8 @@ impl StoreHandle {
 
     /// Reads the store's clock.
     pub async fn now(&self) -> Result<Timestamp, StoreError> {
-        // This owner never has a lease, so ending it changes nothing.
-        self.heartbeat(OwnerId::UNASSIGNED, Duration::ZERO).await
+        // No node has this ID, so ending its lease changes nothing.
+        self.heartbeat(OwnerId::from_bytes([0xff; 16]), Duration::ZERO).await
     }
 
     /// See [`Store::sweep`].
@@ -268,55 +264,6 @@ impl StoreHandle {
         self.measure(Call::Untimed, self.0.store.guarantee()).await
     }
 
-    /// See [`Store::reserve`]. Operations that cannot be decrypted are logged, and stay queued until
-    /// their key is configured.
-    pub async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        // With a zero duration, an operation would be due again within the same call.
-        let reserve_for = reserve_for.max(Duration::from_micros(1));
-        let mut reserved = self.measure(Call::Lookup, self.0.store.reserve(limit, reserve_for, except)).await?;
-        if let Some(cipher) = &self.0.cipher {
-            reserved.retain_mut(|operation| {
-                let Err(error) = cipher.decrypt_operation(operation) else { return true };
-                let id = operation.snapshot.record.identity.id();
-                tracing::error!(operation = %id, %error, "cannot decrypt a queued request; leaving it in the queue");
-                false
-            });
-        }
-        Ok(reserved)
-    }
-
-    /// See [`Store::reschedule`].
-    pub async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.measure(Call::Complete, self.0.store.reschedule(id, token, schedule)).await
-    }
-
-    /// Removes the request queued under `queue_token` so that no worker executes it. The record is retained.
-    ///
-    /// Does nothing unless the record is stored as `unknown`. Otherwise a late call could leave a
-    /// record that has been queued again without its request, and it would never run or expire.
-    pub async fn discard(&self, id: OperationId, queue_token: Token) -> Result<(), StoreError> {
-        let store = &self.0.store;
-        let discard = async {
-            // A new request also replaces the record's token. Reading the record first therefore makes
-            // the update fail if the request is replaced after the check below.
-            let Some(RecordSnapshot { record, response, .. }) = store.get(id).await? else { return Ok(()) };
-            if record.state == State::Unknown
-                && store.queue_entry(id).await?.is_some_and(|entry| entry.token == queue_token)
-            {
-                let expected = Expected::Version(record.token, record.state);
-                let put = Some(FullRecord { record, response, queued: None });
-                store.update(vec![Update { id, expected, put, audit: None }]).await?;
-            }
-            Ok(())
-        };
-        self.measure(Call::Complete, discard).await
-    }
-
     /// Changes when a completed record expires. Returns `false` unless it is completed and has `token`.
     pub async fn set_expiry(&self, id: OperationId, token: Token, expires: Timestamp) -> Result<bool, StoreError> {
         let store = &self.0.store;
@@ -327,15 +274,10 @@ impl StoreHandle {
             }
             record.times.expires = Some(expires);
             let expected = Expected::Version(token, State::Completed);
-            let put = Some(FullRecord { record, response, queued: None });
+            let put = Some(FullRecord { record, response });
             Ok(store.update(vec![Update { id, expected, put, audit: None }]).await? == [true])
         };
         self.measure(Call::Complete, update).await
-    }
-
-    /// See [`Store::queued_bytes`].
-    pub async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.measure(Call::Untimed, self.0.store.queued_bytes(scope)).await
     }
 
     /// See [`Store::list`].
@@ -382,7 +324,7 @@ impl StoreHandle {
     ) -> Result<T, StoreError> {
         let mut timer = CallTimer { parts: &self.0, call, started: Instant::now(), failed: true };
         let result = future.await;
-        timer.failed = result.as_ref().is_err_and(|error| !error.is_record_missing());
+        timer.failed = result.is_err();
         result
     }
 

@@ -14,7 +14,6 @@ pub mod change;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub mod fault;
-pub mod queue;
 pub mod stored;
 #[cfg(feature = "tls")]
 pub mod tls;
@@ -45,8 +44,5 @@ pub use handle::StoreHandle;
 pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
-pub use queue::{QueueEntry, QueuedRequest, RetrySchedule};
-pub use record::{
-    Claim, ClaimResult, ExpectedRecord, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult,
-};
+pub use record::{Claim, ClaimResult, ExpectedRecord, FOREVER, FullRecord, Outcome, RecordSnapshot, WriteResult};
 pub use store::{Expected, Store, StoreInfo, SweepStats, Update};

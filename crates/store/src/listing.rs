@@ -29,7 +29,7 @@ pub struct Filter {
     pub route: Option<String>,
     /// Only records claimed at least this long ago.
     pub older_than: Option<Duration>,
-    /// Only records that this node claimed. A search for `processing` then need not read the queue.
+    /// Only records that this node claimed.
     pub owner: Option<OwnerId>,
 }
 
@@ -111,12 +111,8 @@ impl Stats {
 pub struct Gauges {
     /// Expired claims count as `unknown`, and expired records count until they are swept.
     pub stats: Stats,
-    /// The age of the oldest valid claim found, excluding queued operations.
+    /// The age of the oldest valid claim found.
     pub oldest_processing: Option<Duration>,
     /// The time since the oldest unswept record expired.
     pub oldest_expired: Option<Duration>,
-    /// The number of unfinished queued operations, including running ones.
-    pub backlog: u64,
-    /// The time since the oldest operation in the backlog was accepted. Retries do not reset it.
-    pub oldest_queued: Option<Duration>,
 }

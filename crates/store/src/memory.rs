@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{GuaranteeLevel, Namespace, OperationId, OwnerId, Scope, State, Timestamp, Token};
+use oncekey_core::{GuaranteeLevel, Namespace, OperationId, OwnerId, State, Timestamp, Token};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
     AUDIT_RETENTION, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Expected, Filter, FullRecord,
-    Gauges, Guarantee, Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Stats, Store,
-    StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
+    Gauges, Guarantee, Outcome, Page, RecordSnapshot, Stats, Store, StoreError, StoreInfo, SweepStats, SystemClock,
+    Update, WriteResult,
 };
 use table::{EncodedResponse, Entry, Table};
 
@@ -76,17 +76,13 @@ impl Store for MemoryStore {
             ClaimChange::Put(record) => {
                 let attempt = record.attempts;
                 let seq = table.by_claim.last_key_value().map_or(0, |(seq, _)| seq + 1);
-                // Another attempt still needs the queued request, but a new operation does not.
-                let is_retry = claim.replaces.is_some_and(|expected| !expected.expired);
-                let kept = table.remove(id).filter(|_| is_retry).and_then(|replaced| replaced.queued);
-                let new =
-                    claim.request.map(|request| QueueEntry { request, token: claim.token, since: now, due: None });
-                table.insert(Entry { record, response: None, queued: new.map(Box::new).or(kept), seq });
+                table.remove(id);
+                table.insert(Entry { record, response: None, seq });
                 Ok(ClaimResult::Granted { attempt, now })
             }
             ClaimChange::AlreadyGranted { attempt } => Ok(ClaimResult::Granted { attempt, now }),
             ClaimChange::Exists => {
-                Ok(ClaimResult::Exists(Box::new(table.snapshot(id, now).ok_or_else(StoreError::record_missing)?)))
+                Ok(ClaimResult::Exists(Box::new(table.snapshot(id, now).expect("a record prevented the claim"))))
             }
         }
     }
@@ -98,11 +94,7 @@ impl Store for MemoryStore {
         let expires = match change::on_outcome(&entry.record, token, outcome.event, outcome.status(), now) {
             OutcomeChange::Put(record) => {
                 let expires = record.times.expires.unwrap_or(now);
-                table.modify(id, |entry| {
-                    // An unknown operation keeps its request because it may be retried.
-                    entry.queued.take_if(|_| record.state != State::Unknown);
-                    (entry.record, entry.response) = (record, response);
-                });
+                table.modify(id, |entry| (entry.record, entry.response) = (record, response));
                 expires
             }
             OutcomeChange::Delete => {
@@ -179,51 +171,6 @@ impl Store for MemoryStore {
         Ok(guarantee)
     }
 
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let (mut table, now) = self.lock();
-        let due = table.indexes.delayed.iter().take_while(|(due, _)| except.is_none() && *due <= now).map(|(_, id)| id);
-        let ready = table.indexes.ready.iter().map(|(.., id)| id);
-        let ready = ready.filter(|id| Some(table.records[*id].record.identity.scope()) != except);
-        let reserve = |id: &OperationId| {
-            let QueueEntry { request, token, .. } = *table.records[id].queued.clone()?;
-            Some(ReservedOperation { snapshot: table.metadata(*id, now)?, request, queue_token: token })
-        };
-        let reserved: Vec<_> = due.chain(ready).filter_map(reserve).take(limit as usize).collect();
-        for operation in &reserved {
-            table.modify(operation.snapshot.record.identity.id(), |entry| entry.delay_until(now.after(reserve_for)));
-        }
-        Ok(reserved)
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        let table = self.table.lock();
-        let queued = table.queued().filter(|(record, _)| scope.is_none_or(|scope| record.identity.scope() == scope));
-        Ok(queued.map(|(_, entry)| entry.request.0.len() as u64).sum())
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        let (mut table, now) = self.lock();
-        // An operation cannot be requeued without its request.
-        let entry = table.records.get(&id).filter(|entry| entry.queued.is_some());
-        let Some(record) = entry.and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now)) else {
-            return Ok(false);
-        };
-        table.modify(id, |entry| {
-            *entry.record = record;
-            entry.delay_until(now.after(schedule.delay));
-        });
-        Ok(true)
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        Ok(self.table.lock().records.get(&id).and_then(|entry| entry.queued.as_deref().cloned()))
-    }
-
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let (table, now) = self.lock();
         let older = table.by_claim.range(..Cursor::upper_bound(cursor.as_ref())?).rev();
@@ -246,9 +193,9 @@ impl Store for MemoryStore {
             }
             let oldest = table.by_claim.first_key_value().map_or(0, |(seq, _)| *seq);
             let seq = table.remove(id).map_or(oldest - 1, |replaced| replaced.seq);
-            if let Some(FullRecord { record, response, queued }) = put {
+            if let Some(FullRecord { record, response }) = put {
                 let response = response.as_deref().map(EncodedResponse::new);
-                table.insert(Entry { record: Box::new(record), response, queued: queued.map(Box::new), seq });
+                table.insert(Entry { record: Box::new(record), response, seq });
             }
             if let Some(entry) = audit {
                 table.log(entry);
@@ -289,8 +236,6 @@ impl Store for MemoryStore {
             stats: Stats::new(counts, table.indexes.bytes),
             oldest_processing,
             oldest_expired: first_expired.map(|(expires, _)| now.since(*expires)),
-            backlog: (table.indexes.ready.len() + table.indexes.delayed.len()) as u64,
-            oldest_queued: table.queued().map(|(_, entry)| now.since(entry.since)).max(),
         })
     }
 }

@@ -5,13 +5,15 @@
 //! so its key can be used again.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::{
     Cause, Event, Fingerprint, Identity, Namespace, OwnerId, Record, RecordedResponse, State, Timestamp, Token,
 };
 
-use crate::queue::{QueueEntry, QueuedRequest};
+/// The longest lifetime of a record: effectively infinite, but exactly representable in every store.
+pub const FOREVER: Duration = Duration::from_hours(250 * 365 * 24);
 
 /// A request to claim a record. Retries of the call must use the same token.
 #[derive(Clone, Debug)]
@@ -31,31 +33,11 @@ pub struct Claim {
     /// The existing record that this claim may replace.
     pub replaces: Option<ExpectedRecord>,
     /// Why an earlier attempt of the replaced record may have taken effect. It becomes
-    /// [`Record::cause`], so that a worker still knows it after the operation is queued again.
+    /// [`Record::cause`], so that the outcome stays unknown if this attempt is lost too.
     pub cause: Option<Cause>,
-    /// If there is no record, fails with [`record_missing`](crate::StoreError::record_missing) instead of inserting one.
-    ///
-    /// Workers set this so that they never start an operation that was purged after they reserved it.
-    /// Repeating an unacknowledged enqueue with this flag reveals whether the first call was applied,
-    /// without changing anything. A `processing` record that such a call finds is as durable as a granted
-    /// claim, whoever wrote it.
-    pub must_exist: bool,
     /// See [`Record::transactional`]. Only valid if the store
     /// [supports it](crate::StoreHandle::supports_sql_completion).
     pub transactional: bool,
-    /// The request to queue, which is stored atomically with the record. It is deleted when the record
-    /// is deleted or becomes `completed` or `failed`.
-    ///
-    /// The owner must then be [`OwnerId::UNASSIGNED`]. Such a claim never expires, does not count as an
-    /// attempt, and can be replaced by any caller that has read the record.
-    pub request: Option<QueuedRequest>,
-}
-
-impl Claim {
-    /// Returns whether the claim only confirms an earlier enqueue. See [`must_exist`](Self::must_exist).
-    pub const fn is_confirmation(&self) -> bool {
-        self.must_exist && self.request.is_some() && self.replaces.is_none()
-    }
 }
 
 /// The record that a claim expects to replace.
@@ -146,32 +128,18 @@ pub enum WriteResult {
     Fenced(Option<Box<RecordSnapshot>>),
 }
 
-/// An operation reserved by a worker, either to start it or to check on an unfinished execution.
-#[derive(Clone, Debug)]
-pub struct ReservedOperation {
-    /// The record, without its response. `owner_alive` shows whether a node is executing it.
-    pub snapshot: RecordSnapshot,
-    /// The request to execute.
-    pub request: QueuedRequest,
-    /// The token of the claim that enqueued the operation. It identifies the stored request.
-    pub queue_token: Token,
-}
-
-/// A record and all data that is stored with it.
+/// A record and its response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FullRecord {
     /// The record.
     pub record: Record,
     /// The recorded response.
     pub response: Option<Arc<RecordedResponse>>,
-    /// The queue entry of an unfinished queued operation.
-    pub queued: Option<QueueEntry>,
 }
 
 impl FullRecord {
-    /// Returns the size in bytes of the response's body and the queued request.
+    /// Returns the size in bytes of the response's body.
     pub fn size(&self) -> usize {
-        let request = self.queued.as_ref().map_or(0, |entry| entry.request.0.len());
-        request + self.response.as_ref().map_or(0, |response| response.body.stored_len())
+        self.response.as_ref().map_or(0, |response| response.body.stored_len())
     }
 }

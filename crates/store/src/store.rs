@@ -5,14 +5,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::sql::Schema;
-use oncekey_core::{Namespace, OperationId, OwnerId, Scope, State, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, State, Timestamp, Token};
 
 use crate::audit::{AuditEntry, AuditFilter, AuditPage};
 use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
-use crate::queue::{QueueEntry, RetrySchedule};
-use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult};
+use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::transfer::Transfer;
 
 /// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
@@ -44,8 +43,8 @@ pub trait Store: Send + Sync + 'static {
     /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it. `Written`
     /// means that the outcome is durable.
     ///
-    /// [`Release`](oncekey_core::Event::Release) deletes the record and any queued request. Repeating it therefore yields
-    /// `Fenced`, unlike other outcomes.
+    /// [`Release`](oncekey_core::Event::Release) deletes the record. Repeating it therefore yields `Fenced`, unlike
+    /// other outcomes.
     async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
     /// Returns a record with its response, even if it has expired but has not been deleted yet.
@@ -85,31 +84,6 @@ pub trait Store: Send + Sync + 'static {
 
     /// Determines the guarantee level from the store's current settings. The result is not cached.
     async fn guarantee(&self) -> Result<Guarantee, StoreError>;
-
-    /// Reserves up to `limit` unfinished queued operations and hides them from later calls for
-    /// `reserve_for`. The cost depends on `limit`, not on the backlog.
-    ///
-    /// Due retries come first, followed by new operations, oldest first. A store may order different
-    /// scopes or partitions independently. With `except`, it skips that scope and all retries.
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError>;
-
-    /// Returns the size in bytes of all stored requests, or of those of one scope. It is called
-    /// several times a second, so the size of a large backlog may be an estimate.
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError>;
-
-    /// Requeues an operation that was started under `token`.
-    ///
-    /// Returns `true` if this or an earlier call requeued it, and `false` if the record has another
-    /// token, has finished or no longer has a request.
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError>;
-
-    /// Returns the queued request of an unfinished record, without reserving it.
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError>;
 
     /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
     ///
@@ -167,8 +141,7 @@ pub struct Update {
     /// What the store contains afterwards, or `None` to delete the record.
     ///
     /// An existing record can only be, or stay, finished: its state, token, cause, end time, expiry and
-    /// response change, and its queued request is deleted. A new record is listed as older than all others,
-    /// because a copy inserts the newest record first.
+    /// response change. A new record is listed as older than all others, because a copy inserts the newest record first.
     pub put: Option<FullRecord>,
     /// The entry to add to the audit log.
     pub audit: Option<AuditEntry>,

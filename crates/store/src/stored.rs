@@ -45,7 +45,7 @@ pub fn decode_record<'a>(
         identity: decode_identity(id, [row.text()?, row.text()?, row.text()?, row.text()?])?,
         state: row.text()?.parse().map_err(|()| "invalid state")?,
         token: Token::from_bytes(row.array()?),
-        owner: row.owner()?,
+        owner: OwnerId::from_bytes(row.array()?),
         fingerprint: decode_fingerprint(row.array()?, row.text()?)?,
         origin: Origin { route: row.text()?.into(), method: row.text()?.into(), path: row.text()?.into() },
         lifetimes: Lifetimes { run: row.duration()?, ttl: row.duration()?, unknown_ttl: row.duration()? },
@@ -98,11 +98,6 @@ impl<'a, I: Iterator<Item = Column<'a>>> Row<I> {
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], &'static str> {
         self.bytes()?.and_then(|bytes| bytes.try_into().ok()).ok_or(INVALID)
-    }
-
-    fn owner(&mut self) -> Result<OwnerId, &'static str> {
-        let Some(bytes) = self.bytes()? else { return Ok(OwnerId::UNASSIGNED) };
-        bytes.try_into().map(OwnerId::from_bytes).map_err(|_| INVALID)
     }
 
     fn duration(&mut self) -> Result<Duration, &'static str> {

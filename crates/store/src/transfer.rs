@@ -1,7 +1,7 @@
 //! The markers that `oncekey copy` leaves in a store.
 //!
 //! Two stores with the same records must never serve at once, because each would grant its own
-//! claims and run the same queued operations. A copy therefore leaves a [`CopyMarker`] in both
+//! claims and execute the same operations. A copy therefore leaves a [`CopyMarker`] in both
 //! stores, and a store refuses leases while its marker says that it is out of service.
 
 use std::fmt;

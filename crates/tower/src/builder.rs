@@ -4,24 +4,18 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::{Engine, RebuildFn, Settings};
-use bytes::Bytes;
-use http::{Request, Response, request};
-use http_body::Body;
+use crate::engine::{Engine, Settings};
+use http::request;
 use oncekey_core::{OperationId, State};
 use oncekey_store::{StoreError, StoreHandle, SystemClock};
-use tower::util::MapRequest;
-use tower::{Layer as _, Service};
 
-use crate::body::{BodyError, RequestBody};
 use crate::layer::IdempotencyLayer;
 use crate::request::auth::ForwardAuth;
-use crate::request::uri::original_uri;
 use crate::response::cors::Cors;
 use crate::route::Route;
 use crate::route::scope::ScopeExtractor;
 use crate::route::table::{RouteError, Routes};
-use crate::service::{EnqueueHook, operations};
+use crate::service::operations;
 
 const DEFAULT_MAX_BUFFER_SIZE: u64 = 256 * 1024 * 1024;
 const DEFAULT_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(70);
@@ -72,9 +66,7 @@ impl Oncekey {
             max_buffer_size: DEFAULT_MAX_BUFFER_SIZE,
             shutdown_timeout: DEFAULT_SHUTDOWN_TIMEOUT,
             cors: None,
-            workers: Workers::Unset,
             operations_path: operations::DEFAULT_PATH.to_owned(),
-            before_enqueue: Box::new(|_| {}),
         }
     }
 
@@ -154,19 +146,8 @@ pub struct OncekeyBuilder {
     max_buffer_size: u64,
     shutdown_timeout: Duration,
     cors: Option<Cors>,
-    workers: Workers,
     operations_path: String,
-    before_enqueue: Box<EnqueueHook>,
 }
-
-/// Where queued operations run.
-enum Workers {
-    Unset,
-    OtherProcess,
-    Local { count: usize, rebuild: Box<MakeRebuildFn> },
-}
-
-type MakeRebuildFn = dyn FnOnce(&IdempotencyLayer) -> RebuildFn + Send;
 
 impl OncekeyBuilder {
     /// Adds a route. Requests that match no route pass through unprotected. If no route is added,
@@ -212,80 +193,13 @@ impl OncekeyBuilder {
         Self { shutdown_timeout, ..self }
     }
 
-    /// Executes queued requests on `service`, at most `count` at a time.
-    ///
-    /// Pass the service that the layer wraps. It receives each request with the URI, headers and
-    /// body that the layer saw, but without the extensions that middleware added before it was
-    /// queued; see [`before_enqueue`](Self::before_enqueue).
-    ///
-    /// ```
-    /// use axum::{Router, routing::post};
-    /// # use oncekey_tower::*;
-    ///
-    /// # #[tokio::main(flavor = "current_thread")]
-    /// # async fn main() -> Result<(), BodyError> {
-    /// let api = Router::new().route("/reports", post(async || "report"));
-    /// let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
-    ///     .route(Route::post("/reports").async_mode(AsyncMode::Always))
-    ///     .workers(4, api.clone())
-    ///     .build()
-    ///     .await?;
-    /// let app = api.layer(oncekey.layer());
-    /// # Ok(()) }
-    /// ```
-    pub fn workers<S, R>(self, count: usize, service: S) -> Self
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
-        let rebuild = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).rebuild_fn());
-        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, rebuild } };
-        Self { workers, ..self }
-    }
-
-    /// Like [`workers`](Self::workers), but `service` is the outermost router and receives the URI
-    /// that the client sent. It must not contain the oncekey layer.
-    ///
-    /// Use this if the layer wraps several different nested routers, or if a handler extracts
-    /// parameters from the prefix.
-    pub fn workers_at_root<S, R>(self, count: usize, service: S) -> Self
-    where
-        S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
-        S::Future: Send,
-        S::Error: Into<BodyError>,
-        R: Body<Data = Bytes> + Send + 'static,
-        R::Error: Into<BodyError>,
-    {
-        let restore_uri = |request: Request<RequestBody>| {
-            let (mut head, body) = request.into_parts();
-            head.uri = original_uri(&head).clone();
-            Request::from_parts(head, body)
-        };
-        self.workers(count, MapRequest::new(service, restore_uri))
-    }
-
-    /// Queues requests without executing them. Another process must run [`workers`](Self::workers)
-    /// with the same store, namespace and routes.
-    pub fn enqueue_only(self) -> Self {
-        Self { workers: Workers::OtherProcess, ..self }
-    }
-
-    /// Sets the path prefix under which clients poll queued operations. It must start with a slash
-    /// and must not end with one. Defaults to `/oncekey/operations`.
+    /// Sets the path prefix under which clients poll the operations of routes with a
+    /// [`response_timeout`](Route::response_timeout). It must start with a slash and must not end with one. Defaults to
+    /// `/oncekey/operations`.
     ///
     /// Inside a nested axum router, clients poll `REQUEST_PATH?oncekey-operation=ID` instead.
     pub fn operations_path(self, path: impl Into<String>) -> Self {
         Self { operations_path: path.into(), ..self }
-    }
-
-    /// Sets a hook that edits a request before it is queued.
-    ///
-    /// Request extensions are not stored. Use the hook to copy any that the handler needs into headers.
-    pub fn before_enqueue(self, hook: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
-        Self { before_enqueue: Box::new(hook), ..self }
     }
 
     /// Validates the configuration, registers this process with the store and starts the
@@ -299,11 +213,6 @@ impl OncekeyBuilder {
         }
         let routes = Routes::new(self.routes)?;
         routes.check_store(&self.store)?;
-        if matches!(self.workers, Workers::Unset)
-            && let Some(route) = routes.iter().find(|route| route.is_async())
-        {
-            return Err(BuildError::NoWorkers(route.name().to_owned()));
-        }
         if self.auth.is_none() && routes.iter().any(|route| route.scope.auth_headers().next().is_some()) {
             return Err(BuildError::NoForwardAuth);
         }
@@ -312,15 +221,11 @@ impl OncekeyBuilder {
         }
 
         let engine = Engine::start(self.store, Arc::new(SystemClock), self.settings).await?;
-        let layer = IdempotencyLayer::new(engine.clone(), self.max_buffer_size)
+        let layer = IdempotencyLayer::new(engine, self.max_buffer_size)
             .with_operations_path(&self.operations_path)
-            .before_enqueue(self.before_enqueue)
             .with_forward_auth(self.auth)
             .with_cors(self.cors)
             .with_routes(routes)?;
-        if let Workers::Local { count, rebuild } = self.workers {
-            engine.spawn_workers(count, rebuild(&layer));
-        }
         Ok(Oncekey { layer, shutdown_timeout: self.shutdown_timeout })
     }
 }
@@ -341,12 +246,6 @@ pub enum BuildError {
     /// A route is invalid, conflicts with another, or is not supported by the store.
     #[error(transparent)]
     Route(#[from] RouteError),
-    /// The named route would queue requests that no worker executes.
-    #[error(
-        "route {0} is asynchronous but has no workers; call `workers` with a count of at least 1, \
-         or `enqueue_only` if another process runs them"
-    )]
-    NoWorkers(String),
     /// A route uses [`ScopeExtractor::auth_header`] without [`OncekeyBuilder::forward_auth`].
     #[error("an `auth:` scope needs an authentication service; call `forward_auth`")]
     NoForwardAuth,

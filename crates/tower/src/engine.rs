@@ -19,7 +19,6 @@
 //! Each step is a `tracing` span with the target [`SPAN_TARGET`], nested in the caller's span.
 
 mod attempt;
-mod backlog;
 mod backoff;
 mod call;
 mod decide;
@@ -31,7 +30,6 @@ mod leader;
 mod lease;
 mod lock;
 mod lost_outcomes;
-mod mode;
 mod node;
 mod poller;
 mod random;
@@ -47,11 +45,9 @@ mod tests;
 mod timers;
 mod transactional;
 mod waiters;
-mod worker;
 mod writer;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -67,7 +63,6 @@ pub use self::call::{Call, CallResult, Classified, Execution, Failure, Handler};
 use self::flight::{LeaderGuard, Role};
 use self::follower::Follower;
 use self::leader::{Caller, Leader};
-pub use self::mode::ExecutionMode;
 use self::node::Node;
 pub use self::node::sweep;
 use self::poller::PollResult;
@@ -77,7 +72,6 @@ pub use self::settings::Settings;
 pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
 pub use self::waiters::DisconnectSignal;
-pub use self::worker::RebuildFn;
 pub use crate::body::pace::Pace;
 pub use crate::body::stream::ResponseStream;
 use crate::future::pin_in_place;
@@ -128,18 +122,15 @@ impl Engine {
         let mut call = Box::new(call);
         call.bound_durations();
         async move {
-            let (id, enqueues) = (call.identity.id(), matches!(call.mode, ExecutionMode::Enqueue(_)));
+            let id = call.identity.id();
             let (id, result) = match self.lead_or_follow(call).await {
                 (CallResult::Reply(reply), Some(call)) if redirects::may_continue(&reply) => {
                     Box::pin(redirects::follow(self, call, reply)).await
                 }
                 (result, _) => (id, result),
             };
-            match result {
-                CallResult::Reply(Reply::Replayed { .. }) => self.node.cache.count_replay(id),
-                // `in-progress` is a 202 too, and the client would take it to mean that the request is stored.
-                CallResult::Reply(Reply::InProgress) if enqueues => return (id, Reply::StoreUnavailable.into()),
-                _ => {}
+            if matches!(result, CallResult::Reply(Reply::Replayed { .. })) {
+                self.node.cache.count_replay(id);
             }
             (id, result)
         }
@@ -185,7 +176,7 @@ impl Engine {
         let is_transactional = call.policy.transactional;
         let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
         // Boxed early because spawning would copy this large future several times.
-        let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
+        let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call).await });
         self.node.executions.spawn(leader);
         // `response_timeout` counts from the claim, so that `in-progress` means that there is a record to poll. The
         // leader limits the steps before that. A request that fails open has no claim, and waits for its response.
@@ -205,19 +196,6 @@ impl Engine {
         };
         // A closed channel means that the leader panicked. Its claim is marked unknown.
         result.unwrap_or((Reply::Unknown { recoverable }.into(), None))
-    }
-
-    /// Starts executing queued operations, at most `workers` at a time. Call this only once.
-    pub fn spawn_workers(&self, workers: usize, rebuild: RebuildFn) {
-        self.set_workers(workers);
-        self.node.spawn_background(worker::run(Arc::clone(&self.node), rebuild));
-    }
-
-    /// Changes the limit given to [`spawn_workers`](Self::spawn_workers). Running operations finish.
-    /// With zero, this node starts no queued operations.
-    pub fn set_workers(&self, workers: usize) {
-        self.node.workers.store(workers, Ordering::Relaxed);
-        self.node.enqueued.notify_one();
     }
 
     /// Returns the record once `is_done` accepts it or `deadline` passes. Waiting holds no store
@@ -242,11 +220,6 @@ impl Engine {
         }
     }
 
-    /// Returns whether the store confirms that an unfinished record is as durable as a granted claim.
-    pub(crate) async fn is_durable(&self, record: &Record) -> bool {
-        self.node.confirm(&record.identity, &record.fingerprint, &record.origin, record.lifetimes).await
-    }
-
     /// Marks a transactional attempt whose claim has expired as failed, as the next sweep would, and returns the
     /// record afterwards. The attempt can then no longer commit, unless it already has.
     pub(crate) async fn end_abandoned(&self, record: &Record) -> Result<Option<RecordSnapshot>, StoreError> {
@@ -257,8 +230,8 @@ impl Engine {
         node.read(id).await
     }
 
-    /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`,
-    /// `sweep_interval` and `sweep_batch_size`. Lower limits take effect as running and waiting calls finish.
+    /// Applies new values for `max_inflight`, `max_waiters_total`, `replay_cache_ttl`, `sweep_interval` and
+    /// `sweep_batch_size`. Lower limits take effect as running and waiting calls finish.
     pub fn reconfigure(&self, settings: &Settings) {
         self.node.reconfigure(&settings.bounded());
     }

@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use crate::engine::{Engine, RebuildFn};
+use crate::engine::Engine;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
-use http::{Request, Response, request};
+use http::{Request, Response};
 use http_body::Body;
 use oncekey_core::problem::is_navigation;
 use tower::{Layer, Service};
@@ -22,7 +22,7 @@ use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
 use crate::response::show_problem_as_page;
 use crate::route::table::{RouteError, Routes};
-use crate::service::keyed::{KeyedExchange, rebuild_call};
+use crate::service::keyed::KeyedExchange;
 use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow;
 use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
@@ -76,7 +76,6 @@ impl IdempotencyLayer {
             session_calls: Arc::default(),
             shadow_history: Arc::default(),
             operations_path: operations::DEFAULT_PATH.into(),
-            before_enqueue: Arc::new(|_: &mut request::Parts| {}),
         };
         Self { shared: Arc::new(shared) }
     }
@@ -105,12 +104,6 @@ impl IdempotencyLayer {
         self.modify(|shared| shared.operations_path = path.into())
     }
 
-    /// See [`OncekeyBuilder::before_enqueue`](crate::OncekeyBuilder::before_enqueue).
-    #[must_use]
-    pub fn before_enqueue(self, before_enqueue: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
-        self.modify(|shared| shared.before_enqueue = Arc::new(before_enqueue))
-    }
-
     /// See [`OncekeyBuilder::forward_auth`](crate::OncekeyBuilder::forward_auth).
     #[must_use]
     pub fn with_forward_auth(&self, auth: Option<ForwardAuth>) -> Self {
@@ -127,8 +120,7 @@ impl IdempotencyLayer {
     ///
     /// Services that are already wrapped keep their routes, so a request never sees the routes change.
     ///
-    /// Fails if the store does not support a route. The caller must give every route a
-    /// [scope](crate::Route::scope) and run [workers](Idempotency::rebuild_fn) for asynchronous routes.
+    /// Fails if the store does not support a route. The caller must give every route a [scope](crate::Route::scope).
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;
         Ok(self.modify(|shared| {
@@ -259,22 +251,5 @@ impl<S> Idempotency<S> {
         let exchange = KeyedExchange::new(route, &head, span);
         let (inner, head) = (inner.clone(), Box::new(head));
         pin_in_place(|| exchange.handle(inner, head, body, key))
-    }
-}
-
-impl<S, R> Idempotency<S>
-where
-    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
-    S::Future: Send,
-    S::Error: Into<BodyError>,
-    R: Body<Data = Bytes> + Send + 'static,
-    R::Error: Into<BodyError>,
-{
-    /// Returns the callback for [`Engine::spawn_workers`].
-    /// It runs queued operations on the inner service with this layer's routes.
-    #[doc(hidden)]
-    pub fn rebuild_fn(&self) -> RebuildFn {
-        let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
-        Arc::new(move |reserved| rebuild_call(Arc::clone(&shared), inner.clone(), reserved))
     }
 }

@@ -127,7 +127,7 @@ pub use request::auth::ForwardAuth;
 pub use response::cors::{AllowedOrigin, Cors, InvalidOrigin};
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::RouteError;
-pub use route::{AsyncMode, ResponseOptions, Route};
+pub use route::{ResponseOptions, Route};
 pub use telemetry::spans::ReplaySpan;
 
 /// Types for the less common options of routes.

@@ -4,7 +4,7 @@ pub(crate) mod auth;
 pub(crate) mod duplicates;
 pub(crate) mod jsonrpc;
 pub(crate) mod key;
-pub(crate) mod queue;
+pub(crate) mod prefer;
 pub(crate) mod redirect;
 pub(crate) mod uri;
 pub(crate) mod webhook;

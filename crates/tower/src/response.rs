@@ -1,8 +1,7 @@
 //! Builds original, replayed and generated responses.
 //!
 //! An *original* response comes from the inner service and goes to the request that executed. A
-//! *generated* response comes from oncekey itself: a problem (a JSON error) or the 202 for a queued
-//! operation.
+//! *generated* response comes from oncekey itself: a problem (a JSON error) or the status of an operation.
 
 pub(crate) mod cors;
 pub(crate) mod grpc;
@@ -10,15 +9,15 @@ pub(crate) mod grpc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
-use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
+use http::{HeaderMap, HeaderName, HeaderValue, Response, Version, response};
 use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, Problem, Profile};
 use oncekey_core::response::{RecordedBody, retain};
 use oncekey_core::{OperationId, RecordedResponse, Scope, claim_header};
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};
-use crate::route::{ResponseOptions, Route};
+use crate::route::ResponseOptions;
 
 const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
@@ -32,8 +31,6 @@ pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("prefe
 /// Marks the response to a request that failed open. The value gives the reason.
 pub(crate) const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
 const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
-
-pub(crate) const RESPOND_ASYNC: &str = "respond-async";
 
 const OVERLOADED_DETAIL: &str = "The operation completed and its response is stored, but the server is too busy to send it; retry the \
      same request shortly.";
@@ -160,30 +157,6 @@ pub fn show_problem_as_page(response: &mut Response<ResponseBody>) {
 pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
     let rounded_up = duration.as_secs() + u64::from(duration.subsec_nanos() > 0);
     HeaderValue::from(rounded_up.max(1))
-}
-
-/// Builds the 202 response that tells the client where and when to poll.
-pub(crate) fn accepted_response(
-    route: &Route,
-    location: HeaderValue,
-    id: OperationId,
-    prefers_async: bool,
-) -> Response<ResponseBody> {
-    let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);
-    let mut response = Response::new(ResponseBody::whole(body.into()));
-    *response.status_mut() = StatusCode::ACCEPTED;
-    response.extensions_mut().insert(cors::Generated);
-    let headers = response.headers_mut();
-    headers.clone_from(route.response_options.headers());
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(LOCATION, location);
-    headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
-    headers.insert(OPERATION_ID, id.into());
-    if prefers_async {
-        headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
-    }
-    response
 }
 
 /// Removes `Oncekey-Unguarded` and `Oncekey-Claim` from an unprotected response. Only oncekey may set them.

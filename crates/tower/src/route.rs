@@ -52,7 +52,6 @@ pub struct Route {
     pub(crate) forward_key_as: Vec<HeaderName>,
     pub(crate) policy: Arc<Policy>,
     pub(crate) response_options: ResponseOptions,
-    pub(crate) async_mode: AsyncMode,
     shadow: bool,
 }
 
@@ -74,7 +73,6 @@ impl Route {
             forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
-            async_mode: AsyncMode::Never,
             shadow: false,
         }
     }
@@ -279,12 +277,6 @@ impl Route {
         self.require_key().policy(|policy| policy.transactional = true)
     }
 
-    /// Sets which requests are queued and receive 202. Queuing requires
-    /// [`workers`](crate::OncekeyBuilder::workers) or [`enqueue_only`](crate::OncekeyBuilder::enqueue_only).
-    pub fn async_mode(self, async_mode: AsyncMode) -> Self {
-        Self { async_mode, ..self }
-    }
-
     /// Forwards every request unchanged, including duplicates, and counts the outcome it would have had.
     pub fn shadow(self) -> Self {
         Self { shadow: true, ..self }
@@ -299,19 +291,13 @@ impl Route {
         &self.policy.route
     }
 
-    /// Returns whether this route can queue requests.
-    pub fn is_async(&self) -> bool {
-        self.async_mode != AsyncMode::Never
-    }
-
     /// Returns whether clients can poll this route's operations (protocol rule L3). If anyone could have the scope,
     /// an operation ID from a log would be enough to read a response.
     pub(crate) fn has_polls(&self) -> bool {
-        self.is_async()
-            || self.policy.timing.response_timeout.is_some()
-                && self.response_options.format.in_progress == StatusCode::ACCEPTED
-                && !self.shadow
-                && self.scope.identifies_caller()
+        self.policy.timing.response_timeout.is_some()
+            && self.response_options.format.in_progress == StatusCode::ACCEPTED
+            && !self.shadow
+            && self.scope.identifies_caller()
     }
 
     /// Returns the protected methods.
@@ -392,19 +378,6 @@ impl Route {
     pub fn get_response_options(&self) -> &ResponseOptions {
         &self.response_options
     }
-}
-
-/// Selects which requests of a route are queued for a worker. gRPC calls are never queued.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum AsyncMode {
-    /// Execute every request immediately.
-    #[default]
-    Never,
-    /// Queue keyed requests that send `Prefer: respond-async`.
-    Allowed,
-    /// Queue every keyed request.
-    Always,
 }
 
 /// Options for the responses that oncekey generates, such as errors. A `WWW-Authenticate` among the

@@ -9,7 +9,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use http::{Request, Response, request};
+use http::{Request, Response};
 use oncekey_core::Namespace;
 use oncekey_core::fingerprint::decode_buffer_size;
 use tower::Service;
@@ -69,7 +69,6 @@ pub(crate) struct LayerState {
     pub(crate) shadow_history: Arc<shadow::History>,
     /// The path prefix of the operation status endpoints.
     pub(crate) operations_path: Arc<str>,
-    pub(crate) before_enqueue: Arc<EnqueueHook>,
 }
 
 /// Bodies up to this many bytes take a millisecond or two and are parsed inline.
@@ -120,9 +119,6 @@ impl MatchedRoute {
         }
     }
 }
-
-/// Edits a request before it is queued.
-pub(crate) type EnqueueHook = dyn Fn(&mut request::Parts) + Send + Sync;
 
 /// Forwards a request unchanged and unbuffered.
 pub(crate) fn pass_through<S, B: InnerBody, R: InnerBody>(

@@ -11,8 +11,6 @@ tests:
         values: '1x400'
       - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '3+0x400'
-      - series: 'oncekey_queue_oldest_age_seconds{job="oncekey", instance="a:9464"}'
-        values: '20x400'
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="unknown"}'
         values: '0x400'
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="processing"}'
@@ -82,9 +80,6 @@ tests:
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyProcessingTooOld
-        exp_alerts: []
-      - eval_time: 30h
-        alertname: OncekeyQueueDelayed
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyGuaranteeDegraded

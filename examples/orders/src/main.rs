@@ -10,7 +10,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use axum::Extension;
-use oncekey_tower::{AsyncMode, Oncekey, Route, ScopeExtractor, Settings};
+use oncekey_tower::{Oncekey, Route, ScopeExtractor, Settings};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -24,19 +24,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let api = postgres::api(&url).await?;
     let store = oncekey_tower::postgres::open(&url).await?;
 
-    // Orders sent with `Prefer: respond-async` are queued and placed by a worker. The short
-    // wait suits clients that retry after a 202. Remove it if yours treat every 2xx as success.
-    let route = Route::post("/orders")
-        .transactional()
-        .ttl(Duration::from_hours(hours))
-        .duplicate_wait(Duration::from_secs(1))
-        .async_mode(AsyncMode::Allowed);
+    // The short wait suits clients that retry after a 202. Remove it if yours treat every 2xx as success.
+    let route =
+        Route::post("/orders").transactional().ttl(Duration::from_hours(hours)).duplicate_wait(Duration::from_secs(1));
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
     // After a crash, a retry executes once the old process's lease has expired.
     let set_lease = |settings: &mut Settings| settings.lease = lease;
-    let oncekey =
-        Oncekey::builder(store, scope).route(route).settings(set_lease).workers(4, api.clone()).build().await?;
+    let oncekey = Oncekey::builder(store, scope).route(route).settings(set_lease).build().await?;
     let app = api.layer(Extension(oncekey.clone())).layer(oncekey.layer());
 
     let listener = TcpListener::bind(("127.0.0.1", port)).await?;

@@ -61,7 +61,7 @@ FOR revocation IN
     SELECT concat('REVOKE TRIGGER ON ', c.oid::regclass, ' FROM ', coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
     WHERE nspname = '{NAME}' AND privilege_type = 'TRIGGER' AND grantee <> relowner
-        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|queue|copy))$'
+        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|copy))$'
 LOOP
     EXECUTE revocation;
 END LOOP;

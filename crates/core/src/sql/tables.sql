@@ -42,10 +42,10 @@ CREATE TABLE oncekey.idempotency_keys (
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
     state TEXT COLLATE "C" NOT NULL,
-    -- The current claim and the node that made it. Every later write checks the token. A queued record has
-    -- no owner. For a claim of `oncekey.claim`, the owner is 16 zero bytes, which stand for the application.
+    -- The current claim and the node that made it. Every later write checks the token. For a claim of
+    -- `oncekey.claim`, the owner is 16 zero bytes, which stand for the application.
     token BYTEA NOT NULL,
-    owner BYTEA,
+    owner BYTEA NOT NULL,
 
     namespace TEXT COLLATE "C" NOT NULL,
     scope_source TEXT COLLATE "C" NOT NULL,
@@ -90,12 +90,12 @@ CREATE SEQUENCE oncekey.idempotency_claims OWNED BY oncekey.idempotency_keys.cla
 -- The indexes are partial, so that a claim adds an entry to the first one and its outcome to the
 -- next two. A query can use them only if it repeats their conditions.
 
--- Running claims, for sweeps, gauges and listings.
+-- Running claims, for sweeps, gauges and listings. The second condition follows from the first. It keeps the
+-- planner from choosing this index for statements that look up a running claim by its ID.
 CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys (deadline)
-    WHERE state = 'processing' AND owner IS NOT NULL;
+    WHERE state = 'processing' AND expires_at IS NULL;
 -- All other records, in the order of listings.
-CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no)
-    WHERE state <> 'processing' OR owner IS NULL;
+CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no) WHERE state <> 'processing';
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
 -- The few records that need an operator's attention. The second column lets `oncekey._report_unknown` skip
@@ -146,42 +146,3 @@ CREATE TABLE oncekey.idempotency_audit (
 
 -- The history of one record.
 CREATE INDEX idempotency_audit_record ON oncekey.idempotency_audit (id) WHERE id IS NOT NULL;
-
--- The queue: the requests and schedule of unfinished queued operations. Each namespace has its own
--- queue. The record, not this table, determines who owns an operation.
-CREATE TABLE oncekey.idempotency_queue (
-    -- The operation ID and the token of the claim that enqueued it.
-    id UUID NOT NULL PRIMARY KEY,
-    token BYTEA NOT NULL CHECK (octet_length(token) = 16),
-    -- Includes credentials. Encrypted if encryption is configured.
-    request BYTEA NOT NULL,
-    -- Never before the record's `created_at`. A newer record means that the key was reused.
-    enqueued_at TIMESTAMPTZ NOT NULL,
-    -- A hash of namespace and scope. Colliding scopes share their limits.
-    scope_hash BIGINT NOT NULL,
-    -- When a worker may take a reserved or rescheduled operation again. NULL for a new operation.
-    due_at TIMESTAMPTZ,
-    namespace TEXT COLLATE "C" NOT NULL
-) WITH (
-    -- Rows are short-lived but the backlog can be large, so vacuum should depend mostly on the
-    -- number of dead rows and little on the table size.
-    autovacuum_vacuum_scale_factor = 0.01,
-    autovacuum_vacuum_threshold = 1000,
-    autovacuum_vacuum_insert_scale_factor = 0.05,
-    autovacuum_analyze_scale_factor = 0.2,
-    toast.autovacuum_vacuum_scale_factor = 0.01,
-    toast.autovacuum_vacuum_threshold = 1000
-);
-
--- Requests are often compressed or encrypted, and are read once.
-ALTER TABLE oncekey.idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
-
--- New operations, by age. Deduplication is off because scans reread a posting list until
--- all its entries are dead, and here they die one at a time.
-CREATE INDEX idempotency_queue_new ON oncekey.idempotency_queue (namespace, enqueued_at)
-    WITH (deduplicate_items = off) WHERE due_at IS NULL;
--- Finds operations outside a busy scope.
-CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope_hash, enqueued_at) WHERE due_at IS NULL;
--- Reserved and rescheduled operations.
-CREATE INDEX idempotency_queue_due ON oncekey.idempotency_queue (namespace, due_at)
-    WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;

@@ -77,16 +77,14 @@ fn claim_requires_live_owner_and_future_deadline() {
 }
 
 #[test]
-fn claim_without_live_owner_is_uncertain_unless_queued_or_transactional() {
+fn claim_without_live_owner_is_uncertain_unless_transactional() {
     let (lost, earlier) = (Some(Cause::OwnerLost), Some(Cause::Timeout));
-    let (owner, nobody) = (OwnerId::from_bytes([2; 16]), OwnerId::UNASSIGNED);
-    for (owner, transactional, cause, expected) in [
-        (owner, false, None, (EffectiveState::Unknown, lost)),
-        (owner, true, None, (EffectiveState::Abandoned, None)),
-        (owner, true, earlier, (EffectiveState::Unknown, earlier)),
-        (nobody, false, None, (EffectiveState::Queued, None)),
+    for (transactional, cause, expected) in [
+        (false, None, (EffectiveState::Unknown, lost)),
+        (true, None, (EffectiveState::Abandoned, None)),
+        (true, earlier, (EffectiveState::Unknown, earlier)),
     ] {
-        let record = Record { owner, cause, transactional, ..record(State::Processing, None) };
+        let record = Record { cause, transactional, ..record(State::Processing, None) };
         let state = |owner_alive| effective_state(&record, Timestamp::from_micros(0), owner_alive, true);
         assert_eq!((state(false), record.uncertainty()), expected);
         assert_ne!(state(true), EffectiveState::Abandoned);

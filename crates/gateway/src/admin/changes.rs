@@ -59,12 +59,11 @@ impl RecordAction {
         }
     }
 
-    /// Returns the result that the store would give for this record in a bulk change. A purge applies to queued
-    /// operations but not to running ones.
+    /// Returns the result that the store would give for this record in a bulk change.
     fn predict(&self, record: &RecordView) -> ActionResult {
         match self {
             Self::Resolve(_) if record.state != State::Unknown => ActionResult::NotUnknown(record.state),
-            Self::Purge if record.state == State::Processing && record.started_at.is_some() => ActionResult::Live,
+            Self::Purge if record.state == State::Processing => ActionResult::Live,
             Self::Resolve(_) | Self::Purge => ActionResult::Done,
         }
     }
@@ -96,8 +95,6 @@ pub(crate) struct Change {
     pub(crate) changed: Vec<OperationId>,
     /// The matched records that the store did not change.
     pub(crate) refused: Vec<(OperationId, ActionResult)>,
-    /// The number of matched records that were queued.
-    queued: usize,
     /// The number of records that were running, led to a later record, or changed concurrently.
     skipped: usize,
     /// Whether a limit stopped the search or the change.
@@ -107,16 +104,7 @@ pub(crate) struct Change {
 impl Change {
     /// Prepares a change of the records with these IDs.
     pub(crate) const fn new(action: RecordAction, matched: Vec<OperationId>) -> Self {
-        Self {
-            action,
-            filter: None,
-            matched,
-            changed: Vec::new(),
-            refused: Vec::new(),
-            queued: 0,
-            skipped: 0,
-            has_more: false,
-        }
+        Self { action, filter: None, matched, changed: Vec::new(), refused: Vec::new(), skipped: 0, has_more: false }
     }
 
     /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].
@@ -144,7 +132,6 @@ impl Change {
                     change.skipped += 1;
                 } else if change.matched.len() < limit {
                     change.matched.push(record.id);
-                    change.queued += usize::from(record.started_at.is_none());
                 } else {
                     change.has_more = true;
                 }
@@ -224,7 +211,6 @@ impl Change {
         BulkResultView {
             matched: self.matched.len(),
             changed: self.changed.len(),
-            queued: (self.queued > 0).then_some(self.queued),
             skipped: matches!(self.action, RecordAction::Purge).then_some(self.skipped),
             ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(OperationId::to_string).collect(),
             has_more: self.has_more,

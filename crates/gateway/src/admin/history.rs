@@ -45,11 +45,7 @@ fn claim_events(record: &Record) -> Vec<EventView> {
     let Record { owner, times, attempts, .. } = record;
     let is_application = *owner == OwnerId::APPLICATION;
     let claimant = if is_application { "the application".to_owned() } else { format!("node {owner}") };
-    if record.is_queued() && *attempts == 0 {
-        vec![event(times.started, "accepted", "Queued for execution.")]
-    } else if record.is_queued() {
-        vec![event(times.started, "accepted", format!("Queued for a retry after attempt {attempts}."))]
-    } else if is_application && record.transactional && record.lifetimes.run.is_zero() {
+    if is_application && record.transactional && record.lifetimes.run.is_zero() {
         vec![event(times.started, "claimed", "Claimed in the application's own transaction.")]
     } else if *attempts <= 1 {
         vec![event(times.created, "claimed", format!("Claimed and executed by {claimant}."))]

@@ -25,7 +25,7 @@ const COUNTERS: [(&str, &str); 12] = [
 ];
 
 /// Gauge names and help text.
-const GAUGES: [(&str, &str); 14] = [
+const GAUGES: [(&str, &str); 12] = [
     ("oncekey_build_info", "Always 1, labeled with the running version."),
     (
         "oncekey_config_last_reload_successful",
@@ -39,11 +39,6 @@ const GAUGES: [(&str, &str); 14] = [
     ("oncekey_store_size_bytes", "Size of the store in bytes."),
     ("oncekey_processing_oldest_age_seconds", "Age of the oldest executing claim; 0 if there is none."),
     ("oncekey_sweep_lag_seconds", "Time since the oldest unswept record expired; 0 if there is none."),
-    ("oncekey_queue_length", "Asynchronous operations that are queued or executing."),
-    (
-        "oncekey_queue_oldest_age_seconds",
-        "Time since the oldest operation in the backlog was accepted; 0 if there is none.",
-    ),
     ("oncekey_executions_in_flight", "Execution permits in use on this node."),
     ("oncekey_waiters", "Duplicate requests on this node that are waiting for an execution."),
 ];

@@ -114,9 +114,9 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
     let request: ResolveRequest = parse_json(body, shape)?;
     let mut change = Change::new(request.state.into_action(request.response)?, vec![id]);
     change.filter = request.from.as_deref().map(parse_from).transpose()?;
-    if request.started_at.is_some() {
+    if let Some(started_at) = &request.started_at {
         let found = admin.session().show(id, false).await?.ok_or_else(not_found)?;
-        if found.record.started_at != request.started_at {
+        if found.record.started_at != *started_at {
             let detail = format!("{id} has had another attempt since you looked. Nothing was changed.");
             return Err(ApiError::new(StatusCode::CONFLICT, detail));
         }

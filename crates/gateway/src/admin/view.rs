@@ -57,9 +57,9 @@ pub(crate) struct RecordView {
     /// When the record was first claimed.
     #[schema(format = DateTime)]
     pub(crate) created_at: String,
-    /// When the current claim was granted. Null while the operation is queued.
-    #[schema(required, format = DateTime)]
-    pub(crate) started_at: Option<String>,
+    /// When the current claim was granted.
+    #[schema(format = DateTime)]
+    pub(crate) started_at: String,
     /// When the record became `completed` or `failed`. Null in other states.
     #[schema(required, format = DateTime)]
     pub(crate) completed_at: Option<String>,
@@ -83,7 +83,7 @@ impl RecordView {
     pub(crate) fn new(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> Option<Self> {
         let state = match effective_state(record, now, owner_alive, trust_clock) {
             EffectiveState::Absent => return None,
-            EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => State::Processing,
+            EffectiveState::Processing | EffectiveState::Abandoned => State::Processing,
             EffectiveState::Completed => State::Completed,
             EffectiveState::Failed => State::Failed,
             EffectiveState::Unknown => State::Unknown,
@@ -108,7 +108,7 @@ impl RecordView {
             path: origin.path.to_string(),
             fingerprint: if is_encrypted { "encrypted".to_owned() } else { record.fingerprint.to_string() },
             created_at: times.created.to_string(),
-            started_at: (!record.is_queued()).then(|| times.started.to_string()),
+            started_at: times.started.to_string(),
             completed_at: ended.map(|ended| ended.to_string()),
             expires_at: times.expires.or(implicit_expiry).map(|expires| expires.to_string()),
             response_status: record.response_status,
@@ -170,10 +170,6 @@ pub(crate) struct BulkResultView {
     pub(crate) matched: usize,
     /// The number of records changed. Records that were modified concurrently are skipped.
     pub(crate) changed: usize,
-    /// How many of the matched records are queued operations, which a purge cancels. Omitted if there are none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub(crate) queued: Option<usize>,
     /// The number of records that a purge left in place because they were running or changed
     /// concurrently. Omitted for a resolution.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -125,7 +125,7 @@ pub(crate) enum Command {
     /// Serve the dashboard, admin API and metrics without a gateway
     ///
     /// For applications that use the Python package or the SQL interface. Requires a postgres://
-    /// store with the current schema. It never migrates, sweeps or runs queued operations.
+    /// store with the current schema. It never migrates or sweeps.
     #[command(args = STORE_FLAGS.map(flag), arg = flag("--admin"))]
     #[command(mut_arg("--store", |store| store.help("The application's database: postgres://...")))]
     Dashboard,
@@ -174,7 +174,7 @@ pub(crate) enum Command {
         #[arg(long)]
         print_sql: bool,
     },
-    /// Copy records, queued operations and the audit log to another store
+    /// Copy records and the audit log to another store
     ///
     /// Stop all gateways first. The copy covers every namespace and needs no encryption keys. It
     /// retires the source, and the destination is incomplete until it finishes; `serve` refuses

@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::HeaderName;
 use oncekey_core::policy::{GuaranteeLimit, OnUnknown, Policy};
 use oncekey_core::{KeySource, ScopeSource, unreachable_source};
-use oncekey_tower::{AllowedOrigin, AsyncMode};
+use oncekey_tower::AllowedOrigin;
 
 use crate::config::address::{host, is_loopback};
 use crate::config::diagnostic::{ConfigSource, Diagnostics};
@@ -29,7 +29,6 @@ pub(super) fn check(config: &Config) -> Diagnostics {
     for (section, built) in config.layers.routes.iter().zip(&config.routes) {
         let route = &config.layers.route_settings(section);
         validator.section = Some(section);
-        validator.check_async(route);
         validator.check_transactional(route);
         validator.check_limits(route);
         validator.check_guarantee(route, built.route.get_policy());
@@ -210,22 +209,6 @@ impl Validator<'_> {
         let origins = &self.top.cors_origins;
         if self.top.cors_credentials && (origins.is_empty() || origins.iter().any(AllowedOrigin::is_any)) {
             self.error("cors.credentials", "requires a list of `cors.origins` without \"*\"; allowed otherwise: false");
-        }
-    }
-
-    /// Queued requests need workers, and should be encrypted because they include credentials.
-    fn check_async(&mut self, route: &RouteSettings) {
-        if route.async_mode.value == AsyncMode::Never {
-            return;
-        }
-        if self.top.async_workers.value == 0 {
-            self.warn("async", "`async_workers` is 0: this node accepts operations but does not run them");
-        }
-        if route.transactional {
-            self.warn("async", "queued requests are stored unencrypted, including their credentials");
-        } else if self.top.encryption_keys.is_empty() {
-            let message = "queued requests are stored unencrypted, including their credentials; set `encryption.keys`";
-            self.warn("async", message);
         }
     }
 

@@ -32,7 +32,6 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
             ("unknown_status", empty_list()),
             ("in_progress_status", 503.into()),
             ("on_unknown", "retry".into()),
-            ("async", "never".into()),
         ],
         _ => Vec::new(),
     };

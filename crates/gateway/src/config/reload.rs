@@ -23,8 +23,6 @@ const RELOADABLE: &[&str] = &[
     "shutdown_delay",
     "max_inflight",
     "max_waiters_total",
-    "async_workers",
-    "max_queue_size",
     "admin.token",
     "admin.read_token",
 ];

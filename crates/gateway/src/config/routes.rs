@@ -57,10 +57,8 @@ fn check_conflicts(routes: &[RouteConfig], layers: &Layers) -> Result<(), Diagno
                 layers.route_diagnostic(section, "transactional", error.to_string())
             }
             RouteError::EarlyAcknowledgement(..) => {
-                let is_async = routes[index].route.is_async();
-                let (name, allowed) =
-                    if is_async { ("async", "never") } else { ("in_progress_status", "409, 423, 425, 503") };
-                layers.route_diagnostic(section, name, format!("{error}; allowed with this profile: {allowed}"))
+                let message = format!("{error}; allowed with this profile: 409, 423, 425, 503");
+                layers.route_diagnostic(section, "in_progress_status", message)
             }
             _ => Diagnostic::new(source, "route", error.to_string()),
         })?;
@@ -83,8 +81,7 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
         .key_format(settings.key_format.value)
         .fingerprint(recipe.with_ignored(settings.fingerprint_ignore))
         .max_request_size(settings.max_request_size.value)
-        .forward_key_as(settings.forward_key_as)
-        .async_mode(settings.async_mode.value);
+        .forward_key_as(settings.forward_key_as);
     if settings.key.value == KeyPolicy::Required || settings.transactional {
         route = route.require_key();
     }

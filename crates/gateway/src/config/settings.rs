@@ -18,7 +18,7 @@ use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
 use oncekey_proxy::upstream::{HostHeader, HttpVersion, KeyHeader};
 use oncekey_redis::RedisOptions;
 use oncekey_store::encryption::PlaintextPolicy;
-use oncekey_tower::{AllowedOrigin, AsyncMode};
+use oncekey_tower::AllowedOrigin;
 use serde::Deserialize;
 use url::Url;
 
@@ -63,8 +63,6 @@ pub struct Settings {
     pub(crate) max_inflight: CountIn<1, 1_000_000>,
     pub(crate) max_buffer_size: SizeIn<{ 64 * KIB }, { 1024 * GIB }>,
     pub(crate) max_waiters_total: CountIn<0, 10_000_000>,
-    pub(crate) async_workers: CountIn<0, 10_000>,
-    pub(crate) max_queue_size: SizeIn<KIB, { 1024 * GIB }>,
     #[serde(deserialize_with = "values::path_prefix")]
     pub(crate) operations_path: String,
     pub(crate) max_connections: CountIn<1, 1_000_000>,
@@ -170,8 +168,6 @@ pub(crate) struct RouteSettings {
     pub(crate) error_headers: HeaderMap,
     pub(crate) fail_open: bool,
     pub(crate) on_unknown: OneOf<OnUnknown>,
-    #[serde(rename = "async")]
-    pub(crate) async_mode: OneOf<AsyncMode>,
     pub(crate) max_attempts: CountIn<1, 1000>,
     pub(crate) retry_window: DurationIn<100, { 3650 * DAY }>,
     pub(crate) trust_outcome: bool,
@@ -246,10 +242,6 @@ impl Keyword for KeyFormat {
 
 impl Keyword for OnUnknown {
     const VALUES: &[(&str, Self)] = &[("hold", Self::Hold), ("retry", Self::Retry)];
-}
-
-impl Keyword for AsyncMode {
-    const VALUES: &[(&str, Self)] = &[("never", Self::Never), ("allowed", Self::Allowed), ("always", Self::Always)];
 }
 
 impl Keyword for GuaranteeLevel {

@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::sql::Schema;
-use oncekey_core::{OperationId, OwnerId, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
-    QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats,
-    SystemClock, Update, WriteResult,
+    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
 };
 
 use crate::config::{Settings, StoreUrl};
@@ -67,22 +66,6 @@ impl Store for UnopenedStore {
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        unavailable()
-    }
-
-    async fn reserve(&self, _: u32, _: Duration, _: Option<&Scope>) -> Result<Vec<ReservedOperation>, StoreError> {
-        unavailable()
-    }
-
-    async fn queued_bytes(&self, _: Option<&Scope>) -> Result<u64, StoreError> {
-        unavailable()
-    }
-
-    async fn reschedule(&self, _: OperationId, _: Token, _: RetrySchedule) -> Result<bool, StoreError> {
-        unavailable()
-    }
-
-    async fn queue_entry(&self, _: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         unavailable()
     }
 

@@ -39,7 +39,7 @@ async function main() {
   await rendersUntrustedContentAsText(page);
   await opensRecordById(page);
   await purgesRecord(page);
-  await countsWhatBulkPurgeCancelsAndSkips(page);
+  await countsWhatBulkPurgeSkips(page);
   await resolvesInBulkAfterDryRun(page);
   await repeatsBulkCallUntilDoneOrStopped(page);
   await overview.reportsThatAllIsWell(page);
@@ -104,15 +104,15 @@ async function opensRecordById(page) {
   await page.getByLabel("Close").click();
 }
 
-// The tests of asynchronous operations check these counts on the real API.
-async function countsWhatBulkPurgeCancelsAndSkips(page) {
-  const json = { matched: 5, changed: 5, queued: 3, skipped: 1, has_more: false };
+// The tests of long operations check these counts on the real API.
+async function countsWhatBulkPurgeSkips(page) {
+  const json = { matched: 5, changed: 5, skipped: 1, has_more: false };
   await page.route("**/api/v1/records/purge", (route) => route.fulfill({ json }));
   await page.locator("#bulk").click();
   await page.getByRole("radio", { name: "Purge" }).check();
-  await page.locator("#change-effect", { hasText: "Queued operations are cancelled" }).waitFor();
+  await page.locator("#change-effect", { hasText: "Running operations are not purged" }).waitFor();
   await page.locator("#change-dry-run").click();
-  const found = "Found 5 records, including 3 queued operations to cancel. 1 running operation would be skipped.";
+  const found = "Found 5 records. 1 running operation would be skipped.";
   await page.locator("#change-result", { hasText: found }).waitFor();
   await page.screenshot({ path: `${screenshots}/bulk-purge.png` });
   await page.locator("#change-apply").click();

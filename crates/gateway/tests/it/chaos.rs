@@ -175,12 +175,18 @@ topologies! {
     express: Topology { stores: single_postgres, ..exactly_once(Service::Instances(Example::Express)) };
 }
 
-/// The gateways share no store, and run no queued operations.
 #[tokio::test]
-async fn control_fails_every_check() {
-    let topology =
-        Topology { settings: "async_workers = 0", ..Topology::new(|| Ok(vec![Arc::new(Memory)]), BestEffort) };
-    topology.run().await.assert_caught(&Check::ALL);
+async fn control_sharing_no_store() {
+    let topology = Topology::new(|| Ok(vec![Arc::new(Memory)]), BestEffort);
+    topology.run().await.assert_caught(&[Check::OneExecution, Check::EqualReplays]);
+}
+
+/// No order fits in the size limit.
+#[tokio::test]
+async fn control_refusing_every_order() {
+    let settings = "defaults.max_request_size = '1B'";
+    let topology = Topology { settings, ..Topology::new(|| Ok(vec![Arc::new(Memory)]), BestEffort) };
+    topology.run().await.assert_caught(&[Check::NoKeyIsBlocked, Check::NodesRecover]);
 }
 
 #[tokio::test]

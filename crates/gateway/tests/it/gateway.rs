@@ -3,7 +3,6 @@
 mod access_log;
 mod admin;
 mod applications;
-mod async_operations;
 mod backup;
 mod bodies;
 mod check;
@@ -22,6 +21,7 @@ mod http2_clients;
 mod http2_upstream;
 mod large_responses;
 mod limits;
+mod long_operations;
 mod metrics;
 mod namespaces;
 mod outcomes;

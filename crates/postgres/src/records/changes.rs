@@ -33,10 +33,10 @@ impl Change {
         }
     }
 
-    /// Returns the size of the request or the response's body in bytes.
+    /// Returns the size of the response's body in bytes.
     pub(super) fn size(&self) -> usize {
         match self {
-            Self::Claim(claim) => claim.request.as_ref().map_or(0, |request| request.0.len()),
+            Self::Claim(_) => 0,
             Self::Finish(finish) => finish.outcome.size(),
         }
     }
@@ -65,10 +65,10 @@ pub(super) type Results = HashMap<OperationId, Result<ChangeResult, PgError>>;
 /// outcomes.
 static CLAIM_AND_FINISH: Statement = Statement::new(|| {
     format!(
-        "WITH claimed AS ({insert_claims}), finished AS ({finish_first_attempts})
+        "WITH claimed AS ({insert_claims}), finished AS ({finish_running})
          SELECT * FROM claimed UNION ALL SELECT * FROM finished",
         insert_claims = *claims::INSERT,
-        finish_first_attempts = outcomes::finish_first_attempts_sql(claims::NEXT_PARAM)
+        finish_running = outcomes::finish_running_sql(claims::NEXT_PARAM)
     )
 });
 
@@ -123,7 +123,6 @@ pub(super) async fn write(
     if !replacing.is_empty() {
         let mut params = new_params();
         claims::add_columns(&mut params, &replacing);
-        claims::add_requests(&mut params, &replacing);
         claims::add_expected(&mut params, &replacing);
         run(session, &claims::REPLACE, &params, results).await?;
     }
@@ -138,16 +137,10 @@ pub(super) async fn write(
 
     // A replacement may have failed because the expected record was deleted. The key is then free, so
     // such claims are also tried as inserts.
-    claims.retain(|claim| !claim.must_exist && !results.contains_key(&claim.identity.id()));
-    let (enqueues, inserts): (Vec<&Claim>, Vec<&Claim>) = claims.iter().partition(|claim| claim.request.is_some());
-    if !enqueues.is_empty() {
-        let mut params = new_params();
-        claims::add_columns(&mut params, &enqueues);
-        claims::add_requests(&mut params, &enqueues);
-        run(session, &claims::ENQUEUE, &params, results).await?;
-    }
+    let mut inserts = claims;
+    inserts.retain(|claim| !results.contains_key(&claim.identity.id()));
 
-    // New claims share one statement with the outcomes of ordinary first attempts (the fast path).
+    // New claims share one statement with ordinary outcomes (the fast path).
     let mut common = outcomes.clone();
     common.retain(|finish| matches!(finish.outcome.event, Event::Complete | Event::Fail));
     let mut params = new_params();
@@ -160,7 +153,7 @@ pub(super) async fn write(
     match (inserts.is_empty(), common.is_empty()) {
         (false, false) => run(session, &CLAIM_AND_FINISH, &params, results).await?,
         (false, true) => run(session, &claims::INSERT, &params, results).await?,
-        (true, false) => run(session, &outcomes::FINISH_FIRST_ATTEMPTS, &params, results).await?,
+        (true, false) => run(session, &outcomes::FINISH_RUNNING, &params, results).await?,
         (true, true) => {}
     }
 

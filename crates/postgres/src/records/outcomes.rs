@@ -40,16 +40,11 @@ pub(super) fn add_transitions<'a>(params: &mut Params<'a>, batch: &'a [&Finish])
     params.column(batch, Type::BOOL_ARRAY, |finish| matches!(finish.outcome.event, Event::Revert(_)));
 }
 
-/// Returns the fast path, which completes or fails running first attempts. The columns start at the
-/// parameter number `first_param`.
+/// Returns the fast path, which completes or fails running claims. The columns start at the parameter number
+/// `first_param`.
 ///
-/// It neither deletes a queued request nor checks for an application's lock, so it must not match
-/// records that need either:
-///
-/// - `attempts > 0` excludes records that are still queued.
-/// - `created_at = started_at` excludes those that a worker has claimed, which updates `started_at`.
-/// - `NOT transactional` excludes records that an application may have locked.
-pub(super) fn finish_first_attempts_sql(first_param: usize) -> String {
+/// It skips `transactional` records, because it does not check whether an application has locked them.
+pub(super) fn finish_running_sql(first_param: usize) -> String {
     let [ids, tokens, states, statuses, heads, bodies] = std::array::from_fn(|offset| first_param + offset);
     format!(
         "UPDATE oncekey.idempotency_keys AS k
@@ -63,17 +58,15 @@ pub(super) fn finish_first_attempts_sql(first_param: usize) -> String {
                  generate_series(1, cardinality(${ids})) AS ordinal
          ) AS outcome
          WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT}
-             AND k.id = outcome.id AND k.token = outcome.token AND k.state = 'processing'
-             AND k.attempts > 0 AND k.created_at = k.started_at AND NOT k.transactional
+           AND k.id = outcome.id AND k.token = outcome.token AND k.state = 'processing' AND NOT k.transactional
          RETURNING k.id, k.attempts, k.completed_at, k.expires_at"
     )
 }
 
 /// The fast path as a separate statement. `$1` is the clock override and `$2` the lock timeout.
-pub(super) static FINISH_FIRST_ATTEMPTS: Statement = Statement::new(|| finish_first_attempts_sql(3));
+pub(super) static FINISH_RUNNING: Statement = Statement::new(|| finish_running_sql(3));
 
-/// Writes any outcome, and deletes the queued request unless the outcome is unknown. A *reverted*
-/// attempt sent nothing and is not counted.
+/// Writes any outcome. A *reverted* attempt sent nothing and is not counted.
 ///
 /// The application can complete a `transactional` record by calling `oncekey.complete`. Such a record
 /// must still be `processing`, so that a committed response is not overwritten. The application must
@@ -100,16 +93,12 @@ pub(super) static FINISH: Statement = Statement::new(|| {
                      CASE outcome.state WHEN 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END,
                  response_status = outcome.status, response_head = outcome.head, response_body = outcome.body
              FROM outcomes AS outcome WHERE outcome.state IS NOT NULL AND {accepts_outcome}
-             RETURNING k.id, k.attempts, k.completed_at, k.expires_at, k.state = 'unknown' AS keeps_request
+             RETURNING k.id, k.attempts, k.completed_at, k.expires_at
          ), released AS (
              DELETE FROM oncekey.idempotency_keys AS k
              USING outcomes AS outcome WHERE outcome.state IS NULL AND {accepts_outcome}
-             RETURNING k.id, k.attempts, {NOW}, {NOW}, false
-         ), ended AS (
-             SELECT * FROM finished UNION ALL SELECT * FROM released
-         ), deleted_requests AS (
-             DELETE FROM oncekey.idempotency_queue AS queued USING ended WHERE queued.id = ended.id AND NOT keeps_request
+             RETURNING k.id, k.attempts, {NOW}, {NOW}
          )
-         SELECT * FROM ended"
+         SELECT * FROM finished UNION ALL SELECT * FROM released"
     )
 });

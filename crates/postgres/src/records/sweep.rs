@@ -27,8 +27,7 @@ use crate::types::{Param, PgTimestamp};
 ///
 /// If the application's writes can only commit together with the record, through `oncekey.complete`,
 /// an unfinished record proves that the attempt had no effect. Unless an earlier attempt has an
-/// unknown outcome, such a claim is safe to retry and becomes `failed` instead. If it also has a queued
-/// request, it is left unchanged so that a worker can take it over.
+/// unknown outcome, such a claim is safe to retry and becomes `failed` instead.
 static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
     format!(
         "WITH expired_claims AS MATERIALIZED (
@@ -38,8 +37,6 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
                  AND (k.deadline <= $1
                      OR k.started_at <= $1 AND k.owner <> {APPLICATION}
                          AND k.owner <> ALL (ARRAY(SELECT owner FROM oncekey.idempotency_nodes WHERE alive_until > $1)))
-                 AND (NOT {IS_SAFE_TO_RETRY}
-                     OR (SELECT queued.id FROM oncekey.idempotency_queue AS queued WHERE queued.id = k.id) IS NULL)
              ORDER BY k.deadline LIMIT (SELECT $2) FOR NO KEY UPDATE OF k SKIP LOCKED
          )
          UPDATE oncekey.idempotency_keys AS k
@@ -53,29 +50,16 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
     )
 });
 
-/// Deletes expired records with their queued requests. These include claims that
-/// [`END_EXPIRED_CLAIMS`] left unchanged until they outlived `unknown_ttl`.
-///
-/// Matching an array of IDs keeps each `DELETE` on the primary key, whatever the planner's estimates.
-static DELETE_EXPIRED_RECORDS: Statement = Statement::new(|| {
-    format!(
-        "WITH finished AS MATERIALIZED (
-             SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= $1
-             ORDER BY expires_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
-         ), abandoned AS MATERIALIZED (
-             SELECT id FROM oncekey.idempotency_keys AS k
-             WHERE {IS_RUNNING} AND k.deadline <= $1 AND k.deadline + k.unknown_ttl_micros * {MICROSECOND} <= $1
-             ORDER BY k.deadline LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
-         ), expired AS MATERIALIZED (
-             SELECT id FROM finished UNION ALL SELECT id FROM abandoned LIMIT $2
-         ), deleted_requests AS (
-             DELETE FROM oncekey.idempotency_queue WHERE id = ANY (ARRAY(SELECT id FROM expired))
-         ), deleted_records AS (
-             DELETE FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY(SELECT id FROM expired))
-         )
-         SELECT count(*) FROM expired"
+/// Deletes expired records. Matching an array of IDs keeps the `DELETE` on the primary key, whatever the planner's
+/// estimates.
+const DELETE_EXPIRED_RECORDS: &str = "\
+    WITH expired AS MATERIALIZED (
+        SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= $1
+        ORDER BY expires_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+    ), deleted AS (
+        DELETE FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY(SELECT id FROM expired))
     )
-});
+    SELECT count(*) FROM expired";
 
 /// Every process start adds a lease, so expired ones must be deleted. A missing lease counts as expired.
 const DELETE_EXPIRED_LEASES: &str = "DELETE FROM oncekey.idempotency_nodes WHERE alive_until <= $1";
@@ -92,7 +76,7 @@ pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Resu
     let marked_unknown = marked_unknown.sum::<Result<u64, _>>()?;
     session.query(DELETE_EXPIRED_LEASES, &params[..1]).await?;
 
-    let rows = session.query(&DELETE_EXPIRED_RECORDS, &params).await?;
+    let rows = session.query(DELETE_EXPIRED_RECORDS, &params).await?;
     let deleted: i64 = rows.first().map_or(Ok(0), |row| row.try_get(0))?;
     // Trimming a full audit log requires a scan, so it is postponed until no expired records remain.
     let trimmed = if deleted < limit { audit_log::trim(session, now, limit).await? } else { 0 };

@@ -5,7 +5,7 @@ use tokio_postgres::types::{ToSql, Type};
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::sql::{APPLICATION, FEW_ROWS_HINT, NOW, REPLACE_REQUEST, SCOPE_HASH, is_not_held};
+use crate::sql::{APPLICATION, FEW_ROWS_HINT, NOW, is_not_held};
 use crate::types::{Params, PgId, PgTimestamp, micros};
 
 /// See [`oncekey_store::Store::update`].
@@ -20,7 +20,7 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.put("idempotency_key", Type::TEXT_ARRAY, |row| row.record.identity.key().as_str());
     input.put("state", Type::TEXT_ARRAY, |row| row.record.state.name());
     input.put("token", Type::BYTEA_ARRAY, |row| &row.record.token.as_bytes()[..]);
-    input.put("owner", Type::BYTEA_ARRAY, |row| row.record.owner.as_column());
+    input.put("owner", Type::BYTEA_ARRAY, |row| &row.record.owner.as_bytes()[..]);
     input.put("fingerprint", Type::BYTEA_ARRAY, |row| &row.record.fingerprint.digest()[..]);
     input.put("recipe", Type::TEXT_ARRAY, |row| row.record.fingerprint.recipe().to_string());
     input.put("route", Type::TEXT_ARRAY, |row| &*row.record.origin.route);
@@ -43,10 +43,6 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.put("response_body", Type::BYTEA_ARRAY, |row| Some(&row.response.as_ref()?.body.stored_bytes()?[..]));
     // The columns up to here belong to `idempotency_keys`.
     let columns = input.names.join(", ");
-    input.put("request", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.request.0[..]));
-    input.put("queue_token", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.token.as_bytes()[..]));
-    input.put("enqueued_at", Type::TIMESTAMPTZ_ARRAY, |row| Some(PgTimestamp(row.queued.as_ref()?.since)));
-    input.put("due_at", Type::TIMESTAMPTZ_ARRAY, |row| row.queued.as_ref()?.due.map(PgTimestamp));
     input.add("is_new", Type::BOOL_ARRAY, |update| update.expected == Expected::Absent);
     input.add("expected_token", Type::BYTEA_ARRAY, |update| Some(&update.expected.version()?.0.as_bytes()[..]));
     input.add("expected_state", Type::TEXT_ARRAY, |update| Some(update.expected.version()?.1.name()));
@@ -63,7 +59,7 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
              SELECT input.* FROM input JOIN oncekey.idempotency_keys AS k USING (id)
              WHERE NOT is_new AND k.namespace = $2
                  AND (expected_token IS NULL OR k.token = expected_token AND k.state = expected_state)
-                 AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND ((k.owner = {APPLICATION}) IS TRUE OR EXISTS (
+                 AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND (k.owner = {APPLICATION} OR EXISTS (
                      SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND alive_until > {NOW})))
                  AND {is_not_held}
              ORDER BY k.id FOR UPDATE OF k
@@ -75,17 +71,10 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
              FROM locked WHERE k.id = locked.id AND locked.state IS NOT NULL
          ), deleted AS (
              DELETE FROM oncekey.idempotency_keys AS k USING locked WHERE k.id = locked.id AND locked.state IS NULL
-         ), deleted_requests AS (
-             DELETE FROM oncekey.idempotency_queue AS queued USING locked WHERE queued.id = locked.id
          ), inserted AS (
              INSERT INTO oncekey.idempotency_keys ({columns}, claim_no)
              SELECT {columns}, -nextval('oncekey.idempotency_claims') FROM input WHERE is_new AND state IS NOT NULL
              ON CONFLICT (id) DO NOTHING RETURNING id
-         ), stored_requests AS (
-             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope_hash, due_at)
-             SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), {SCOPE_HASH}, due_at
-             FROM input WHERE request IS NOT NULL AND (id IN (SELECT id FROM inserted)) IS TRUE
-             {REPLACE_REQUEST}
          ), results AS (
              SELECT ordinal, audit_time, audit_id, audit_entry,
                  id IN (SELECT id FROM locked UNION ALL SELECT id FROM inserted) OR is_new AND state IS NULL

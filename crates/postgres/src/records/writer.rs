@@ -1,4 +1,4 @@
-//! Group commit. One writer handles claims and outcomes, and another handles enqueues.
+//! Group commit of claims and outcomes.
 //!
 //! A writer commits everything that is pending as one batch, and the next one accumulates during the
 //! commit. It normally uses one connection, since two would halve the batches and double the WAL
@@ -55,7 +55,6 @@ struct Job {
 pub(crate) struct Writer {
     normal: mpsc::Sender<Job>,
     urgent: mpsc::Sender<Job>,
-    unconfirmed: Arc<AtomicU64>,
 }
 
 impl Writer {
@@ -69,12 +68,7 @@ impl Writer {
         let unconfirmed = Arc::default();
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(queues));
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
-        Self { normal, urgent, unconfirmed }
-    }
-
-    /// Makes the next batch wait until all earlier commits, of any node, have reached the synchronous standbys.
-    pub(crate) fn require_confirmation(&self) {
-        self.unconfirmed.fetch_add(1, Ordering::Release);
+        Self { normal, urgent }
     }
 
     /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after

@@ -7,11 +7,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, State};
-use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, QueuedRequest, StoreError, StoreHandle};
+use oncekey_core::State;
+use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
-use oncekey_testkit::store::{Actions as _, granted, samples, written};
+use oncekey_testkit::store::{granted, samples, written};
 use oncekey_testkit::{CommitFaultProxy, CutPoint, TEST_TIMEOUT};
 
 use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of};
@@ -20,7 +20,6 @@ use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of
 // to a sweep, which marks expired claims unknown and deletes expired records.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const REPLACE: &str = "cause = expected.cause";
-const ENQUEUE: &str = "INSERT INTO oncekey.idempotency_queue";
 const OUTCOME: &str = "state = outcome.state";
 const MARK: &str = "FROM expired_claims";
 const DELETE: &str = "SELECT count(*) FROM expired";
@@ -102,21 +101,6 @@ async fn interrupted_reclaim_is_recovered_by_token() {
         let first = harness.store.grant(&format!("{at:?}")).await;
         written(&harness.store.end(&first, samples::failed()).await);
         harness.race_interrupted_claim(REPLACE, at, 2, || retry_of(&first, State::Failed)).await;
-    }
-}
-
-/// The record and its request commit atomically, and the retry is idempotent.
-#[tokio::test]
-async fn interrupted_enqueue_is_recovered_by_token() {
-    let harness = Harness::new().await;
-    for at in CUT_POINTS {
-        let own = samples::claim(&samples::identity("acc-1", &format!("{at:?}")), OwnerId::UNASSIGNED);
-        let request = || QueuedRequest("a request".into());
-        harness.cut(ENQUEUE, at, harness.store.enqueue(own.clone(), request())).await;
-        assert_eq!(harness.is_committed(&own).await, at == CutPoint::AfterCommit);
-        assert_eq!(granted(&harness.store.enqueue(own.clone(), request()).await), 0);
-        let reserved = harness.rival.reserve(10, Duration::from_hours(1), None).await.expect("reserve succeeds");
-        assert!(reserved.len() == 1 && reserved[0].queue_token == own.token, "{at:?}: {reserved:?}");
     }
 }
 

@@ -277,7 +277,7 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     written(&store.end(&owned, samples::completed("x")).await);
 }
 
-/// The queue's callers always give up before the store's timeout, and a sweep's own timeout is ten minutes.
+/// Some callers give up before the store's timeout, and a sweep's own timeout is ten minutes.
 #[tokio::test]
 async fn silent_connections_are_replaced_for_every_caller() {
     let database = migrated(&POSTGRES_15).await;
@@ -285,13 +285,9 @@ async fn silent_connections_are_replaced_for_every_caller() {
     let options = options(&PostgresServer::url_at(proxy.address(), &database)).with_timeout(Duration::from_secs(3));
     let store = wait_until("the store to open", async || PostgresStore::open(options.clone()).await.ok()).await;
     let store = StoreHandle::from(store);
-    let reserve = async || {
-        let reserved = store.reserve(1, Duration::from_mins(1), None);
-        tokio::time::timeout(Duration::from_secs(1), reserved).await.ok()?.ok()
-    };
-    wait_until("the queue's connection", reserve).await;
-    let now = wait_until("the time", async || store.now().await.ok()).await;
+    let read = async || tokio::time::timeout(Duration::from_secs(1), store.now()).await.ok()?.ok();
+    let now = wait_until("the time", read).await;
 
     proxy.hold_existing();
-    tokio::join!(wait_until("the queue", reserve), wait_until("a sweep", async || store.sweep(now, 1).await.ok()));
+    tokio::join!(wait_until("the time", read), wait_until("a sweep", async || store.sweep(now, 1).await.ok()));
 }

@@ -8,7 +8,6 @@ mod faults;
 mod fixture;
 mod plans;
 mod prepared;
-mod queue;
 mod schema;
 mod sql_completion;
 mod sql_interface;

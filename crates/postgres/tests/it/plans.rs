@@ -173,7 +173,7 @@ async fn sweeps_visit_finished_claims_once() {
     let server = start_server(Release::V15, "autovacuum = off\n");
     let url = server.url(&migrated(&server).await);
     let db = SqlClient::connect_to(&url).await;
-    db.execute(&FILL.replace("'completed'", "'processing'")).await;
+    db.execute(&FILL.replace("'completed'", "'processing'").replace("now(), now(), 1", "NULL, NULL, 1")).await;
     db.execute("UPDATE oncekey.idempotency_keys SET state = 'completed', expires_at = '2100-01-01'").await;
     open(&url, clock()).await.sweep(START, 1000).await.expect("swept");
     let after_first_sweep = db.flushed_count(ENTRIES_READ).await;

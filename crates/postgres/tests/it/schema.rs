@@ -1,17 +1,15 @@
 //! Migrations, schema checks, privileges and the audit table.
 
-use oncekey_core::OwnerId;
 use oncekey_core::sql::{Schema, Upgrade, VERSION};
 use oncekey_postgres::{
     FunctionStatus, PostgresStore, SchemaError, inspect_functions, migrate, migration_sql, preflight,
 };
 use oncekey_store::{
-    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, QueuedRequest, Resolution, StoreError, StoreHandle,
-    SweepStats,
+    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, Resolution, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::store::samples::claim_for;
-use oncekey_testkit::store::{Actions as _, START, granted, samples, written};
+use oncekey_testkit::store::{START, granted, samples, written};
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 
@@ -247,7 +245,7 @@ async fn default_privileges_do_not_allow_triggers() {
     let database = database_with("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
     migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
     let db = SqlClient::connect(&database).await;
-    for (privilege, tables) in [("SELECT", 7), ("TRIGGER", 0)] {
+    for (privilege, tables) in [("SELECT", 6), ("TRIGGER", 0)] {
         let granted = format!(
             "SELECT count(*) FROM pg_class WHERE relnamespace = 'oncekey'::regnamespace AND relkind = 'r' \
              AND has_table_privilege('public', oid, '{privilege}')"
@@ -298,7 +296,7 @@ async fn role_without_ddl_can_serve() {
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; GRANT USAGE ON SCHEMA oncekey TO {database}_app; \
          GRANT SELECT, INSERT, UPDATE, DELETE ON oncekey.idempotency_keys, oncekey.idempotency_nodes, \
-         oncekey.idempotency_audit, oncekey.idempotency_queue TO {database}_app; \
+         oncekey.idempotency_audit TO {database}_app; \
          GRANT SELECT ON oncekey.oncekey_schema TO {database}_app; \
          GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app"
     );
@@ -314,15 +312,12 @@ async fn role_without_ddl_can_serve() {
     store.log_sweep(SweepStats::default(), &samples::operator("c")).await.expect("logged");
     assert_eq!(store.audit_log(&AuditFilter::default(), None, 1).await.expect("listed").entries.len(), 1);
     store.guarantee().await.expect("guarantee");
-    let queued = samples::claim(&samples::identity("acc-1", "later"), OwnerId::UNASSIGNED);
-    granted(&store.enqueue(queued, QueuedRequest("a request".into())).await);
-    assert_eq!(store.reserve(1, samples::LIFETIMES.run, None).await.expect("reserve succeeds").len(), 1);
     assert_eq!(preflight(&options).await.expect("inspected").missing, Vec::<String>::new());
 
-    let revoke = format!("REVOKE DELETE ON oncekey.idempotency_queue FROM {database}_app");
+    let revoke = format!("REVOKE DELETE ON oncekey.idempotency_keys FROM {database}_app");
     POSTGRES_15.execute(&database, &revoke).await.expect("revoked");
-    store.sweep(now, 10).await.expect_err("a sweep deletes queued requests");
-    assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_queue"]);
+    store.sweep(now, 10).await.expect_err("a sweep deletes records");
+    assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_keys"]);
 }
 
 #[tokio::test]

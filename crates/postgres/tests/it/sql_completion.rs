@@ -5,13 +5,12 @@
 //! plays the application, and `store` plays the gateway.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::strip_reserved;
-use oncekey_core::{Event, OwnerId, RecordedResponse, State, claim_header};
-use oncekey_store::{ActionResult, Claim, Outcome, QueuedRequest, RetrySchedule, StoreError, StoreHandle, SystemClock};
+use oncekey_core::{Event, RecordedResponse, State, claim_header};
+use oncekey_store::{ActionResult, Claim, Outcome, StoreError, StoreHandle, SystemClock};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};
@@ -25,8 +24,6 @@ const SERIALIZATION_FAILURE: &str = "40001";
 const INVALID_PARAMETER_VALUE: &str = "22023";
 const INVALID_TRANSACTION_STATE: &str = "25000";
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
-
-const SCHEDULE: RetrySchedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
 
 /// Opens the store and a connection that plays the application. The lock timeout is very long, so a
 /// store write that wrongly waits for a lock fails the test instead of timing out unnoticed.
@@ -107,15 +104,8 @@ async fn only_a_running_transactional_attempt_can_complete() {
     let replaced = grant_transactional(&store, "replaced").await;
     granted(&store.claim(Claim { transactional: true, ..retry_of(&replaced, State::Processing) }).await);
 
-    // A worker starts this attempt and then returns the operation to the queue.
-    let queued = Claim { owner: OwnerId::UNASSIGNED, ..samples::claim_for("queued") };
-    granted(&store.enqueue(queued.clone(), QueuedRequest("request".into())).await);
-    let requeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
-    granted(&store.claim(requeued.clone()).await);
-    assert!(store.reschedule(requeued.identity.id(), requeued.token, SCHEDULE).await.unwrap());
-
     // The last two cases are a claim that is not transactional and a claim that was never granted.
-    for claim in [swept, replaced, requeued, store.grant("ordinary").await, samples::claim_for("missing")] {
+    for claim in [swept, replaced, store.grant("ordinary").await, samples::claim_for("missing")] {
         assert_eq!(complete(&db, &claim).await.unwrap_err(), STALE_CLAIM, "{}", claim.identity.key().as_str());
     }
 }
@@ -239,35 +229,24 @@ async fn caller_gets_safe_settings_for_one_transaction() {
 async fn no_write_waits_for_a_row_that_an_application_holds() {
     for target in [Target::Postgres15, Target::Pooled] {
         let (store, db) = setup(target).await;
-        let queued = Claim { owner: OwnerId::UNASSIGNED, ..samples::claim_for("queued") };
-        granted(&store.enqueue(queued.clone(), QueuedRequest("request".into())).await);
-        let dequeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
-        granted(&store.claim(dequeued.clone()).await);
-
-        for held in [grant_transactional(&store, "held").await, dequeued.clone()] {
-            let id = held.identity.id();
-            db.execute("BEGIN").await;
-            complete(&db, &held).await.unwrap();
-            // New claims and takeovers see the existing record.
-            for claim in [samples::claim(&held.identity, samples::owner()), retry_of(&held, State::Processing)] {
-                assert_eq!(existing_record(store.claim(claim.clone()).await).record.token, held.token);
-                let claim = Claim { owner: OwnerId::UNASSIGNED, ..claim };
-                existing_record(store.enqueue(claim, QueuedRequest("request".into())).await);
-            }
-            // Writes that would end the attempt fail at once.
-            for outcome in [samples::failed(), Outcome { event: Event::Release, response: None }] {
-                assert!(matches!(store.end(&held, outcome).await, Err(StoreError::NotApplied(_))));
-            }
-            if held.token == dequeued.token {
-                assert!(matches!(store.reschedule(id, held.token, SCHEDULE).await, Err(StoreError::NotApplied(_))));
-            }
-            // Replay counts, purges and sweeps skip the locked row.
-            store.add_replays(&[(id, 1)]).await.unwrap();
-            assert_eq!(store.purge(id).await.unwrap(), ActionResult::Live);
-            store.sweep(store.snapshot(&held).await.record.times.deadline, 10).await.unwrap();
-            // If any call had waited, the idle timeout would have ended this transaction.
-            db.execute("COMMIT").await;
-            assert_eq!(store.snapshot(&held).await.response, Some(samples::response("order")));
+        let held = grant_transactional(&store, "held").await;
+        let id = held.identity.id();
+        db.execute("BEGIN").await;
+        complete(&db, &held).await.unwrap();
+        // New claims and takeovers see the existing record.
+        for claim in [samples::claim(&held.identity, samples::owner()), retry_of(&held, State::Processing)] {
+            assert_eq!(existing_record(store.claim(claim).await).record.token, held.token);
         }
+        // Writes that would end the attempt fail at once.
+        for outcome in [samples::failed(), Outcome { event: Event::Release, response: None }] {
+            assert!(matches!(store.end(&held, outcome).await, Err(StoreError::NotApplied(_))));
+        }
+        // Replay counts, purges and sweeps skip the locked row.
+        store.add_replays(&[(id, 1)]).await.unwrap();
+        assert_eq!(store.purge(id).await.unwrap(), ActionResult::Live);
+        store.sweep(store.snapshot(&held).await.record.times.deadline, 10).await.unwrap();
+        // If any call had waited, the idle timeout would have ended this transaction.
+        db.execute("COMMIT").await;
+        assert_eq!(store.snapshot(&held).await.response, Some(samples::response("order")));
     }
 }

@@ -8,9 +8,9 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{GuaranteeLevel, OperationId, OwnerId};
+use oncekey_core::{GuaranteeLevel, OperationId};
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{Claim, QueuedRequest, StoreError, StoreHandle};
+use oncekey_store::{Claim, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};
@@ -134,27 +134,6 @@ async fn unreplicated_claim_is_not_granted() {
         result => Some(result),
     };
     granted(&wait_until("the claim to be confirmed", confirmed).await);
-}
-
-/// Another node knows nothing about the failed enqueue, and finds its record on the primary.
-#[tokio::test]
-async fn unreplicated_enqueue_is_not_confirmed_to_another_node() {
-    let harness = Harness::start().await;
-    harness.require_standby().await;
-    let enqueue = || Claim { owner: OwnerId::UNASSIGNED, request: Some(QueuedRequest("x".into())), ..claim_for("k") };
-    let cancel = || harness.on_blocked_commit("pg_cancel_backend(pid)");
-    let (result, ()) = tokio::join!(harness.store.claim(enqueue()), cancel());
-    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-
-    let other = open(&harness.server.url(&harness.database), clock()).await;
-    wait_until("the local commit", async || other.get(enqueue().identity.id()).await.expect("read")).await;
-    let confirm = || other.claim(Claim { must_exist: true, ..enqueue() });
-    let (result, ()) = tokio::join!(confirm(), cancel());
-    assert!(result.is_err(), "{result:?}");
-
-    harness.execute("ALTER SYSTEM RESET synchronous_standby_names").await;
-    harness.execute("SELECT pg_reload_conf()").await;
-    existing_record(Ok(wait_until("the confirmation", async || confirm().await.ok()).await));
 }
 
 /// A failover would undo the application's transaction, so nobody may be told that it has committed.

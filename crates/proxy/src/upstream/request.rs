@@ -1,7 +1,7 @@
 //! Rewrites the headers and framing of requests for the upstream (protocol rules H1 and H2).
 
 use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HeaderValue, TE, TRANSFER_ENCODING, UPGRADE};
-use http::{Extensions, HeaderName, Method, Request, Version, request};
+use http::{Extensions, HeaderName, Method, Request, Version};
 use http_body::Body;
 use hyper::upgrade::OnUpgrade;
 use oncekey_core::policy::OnUnknown;
@@ -76,13 +76,6 @@ pub(super) fn prevent_resend(request: &mut Request<RequestBody>, attempt: &Attem
         }
     }
     is_marked
-}
-
-/// Moves the client's address and scheme from extensions to headers, so that a queued request retains them.
-pub fn persist_client_info(head: &mut request::Parts) {
-    let client = head.extensions.remove::<ClientAddress>();
-    let scheme = if head.extensions.remove::<TlsInfo>().is_some() { "https" } else { "http" };
-    headers::add_forwarded(&mut head.headers, client.as_ref().map(ClientAddress::as_value), scheme);
 }
 
 /// Returns the requested upgrade if it is safe to forward.

@@ -37,7 +37,7 @@ use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::store::Actions as _;
 use oncekey_tower::RequestBody;
 use oncekey_tower::ResponseBody;
-use oncekey_tower::internal::{Attempt, Call, Engine, Execution, ExecutionMode, Failure, Handler, Settings};
+use oncekey_tower::internal::{Attempt, Call, Engine, Execution, Failure, Handler, Settings};
 use tokio::sync::oneshot;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
@@ -263,7 +263,6 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
         origin: Origin { route: "*".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(policy),
         handler: Box::new(AttemptSender(sender)),
-        mode: ExecutionMode::Immediate,
         timers: Arc::default(),
     };
     TaskTracker::new().spawn(async move { engine.run(call).await });

@@ -13,9 +13,9 @@ use crate::connection::RedisClient;
 use crate::connection::value::Value;
 use crate::error::Error;
 use crate::records::batch::Batcher;
-use crate::records::update::{Plan, Purpose, Write, keep_request, update};
+use crate::records::update::{Plan, Purpose, Write, update};
 use crate::records::{self, Reading};
-use crate::schema::record::{self, Payload};
+use crate::schema::record;
 
 /// See [`oncekey_store::Store::finish`].
 pub(crate) async fn finish(
@@ -60,16 +60,10 @@ fn plan<'a>(reading: &Reading, token: Token, outcome: &'a Outcome) -> Result<Pla
     let Some(found) = &reading.found else { return Ok(Plan::Return(WriteResult::Fenced(None))) };
     let (now, snapshot) = (reading.now, found.snapshot()?);
     let written = |expires| WriteResult::Written { expires, now };
-    // An unknown operation keeps its request because it may be retried.
-    let payload = match keep_request(found) {
-        Payload::Unchanged if outcome.event.cause().is_some() => Payload::Unchanged,
-        _ => outcome.response.as_deref().map_or(Payload::None, Payload::Response),
-    };
-    let status = if let Payload::Response(response) = payload { Some(response.status.as_u16()) } else { None };
-    Ok(match change::on_outcome(&snapshot.record, token, outcome.event, status, now) {
+    Ok(match change::on_outcome(&snapshot.record, token, outcome.event, outcome.status(), now) {
         OutcomeChange::Put(record) => {
             let result = written(record.times.expires.unwrap_or(now));
-            Plan::Write(Write::put(Purpose::Progress, record, payload), result)
+            Plan::Write(Write::put(Purpose::Progress, record, outcome.response.as_deref()), result)
         }
         OutcomeChange::Delete => Plan::Write(Write::delete(Purpose::Progress), written(now)),
         OutcomeChange::AlreadyWritten(expires) => Plan::Return(written(expires)),

@@ -11,7 +11,7 @@ use crate::audit_log;
 use crate::connection::RedisClient;
 use crate::error::Error;
 use crate::index_scan::find_due;
-use crate::records::update::{Plan, Purpose, Write, keep_request, update};
+use crate::records::update::{Plan, Purpose, Write, update};
 use crate::records::{self, Reading};
 use crate::scripts::{SWEEP, UNINDEX};
 
@@ -63,9 +63,9 @@ async fn find_expired_claims(
 /// Returns the write that marks a record as unknown, if its claim has expired.
 fn mark_unknown(reading: &Reading) -> Option<Write<'static>> {
     let found = reading.found.as_ref()?;
-    let (record, _ticket) = found.value.decode().ok()?;
+    let record = found.value.decode().ok()?;
     let unknown = change::on_claim_expiry(&record, found.owner_alive, reading.now)?;
-    Some(Write::put(Purpose::Takeover, unknown, keep_request(found)))
+    Some(Write::put(Purpose::Takeover, unknown, None))
 }
 
 /// Returns the write that deletes an unknown record, if it has expired.

@@ -6,7 +6,7 @@
 //!
 //! A "full" server is one that has reached `maxmemory`.
 
-use oncekey_core::{Record, Timestamp};
+use oncekey_core::{Record, RecordedResponse, Timestamp};
 use oncekey_store::{AuditEntry, Expected, FullRecord, Update};
 
 use crate::audit_log;
@@ -14,7 +14,7 @@ use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::{self, Reading, StoredRecord};
-use crate::schema::record::{self, Payload, QueueTicket};
+use crate::schema::record;
 use crate::scripts::UPDATE;
 
 /// How many times to try writing a record that is being modified concurrently.
@@ -24,17 +24,17 @@ pub(crate) const MAX_ATTEMPTS: u32 = 16;
 ///
 /// | Purpose | Fails if the owner's lease was renewed | Waits for replicas | Works on a full server |
 /// |---|---|---|---|
-/// | `Claim` | Yes | Yes | Only to start a queued operation |
+/// | `Claim` | Yes | Yes | No |
 /// | `Takeover` | Yes | No | Yes |
 /// | `Progress` | No | No | Yes |
 /// | `Rewrite`, `Import` | No | Yes | No |
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// A new claim, or an enqueue.
+    /// A new claim.
     Claim,
     /// An operator or a sweep changes a record that has no valid claim.
     Takeover,
-    /// The owner or a worker ends an attempt.
+    /// The owner ends an attempt.
     Progress,
     /// A granted claim is written again so that it reaches the replicas.
     Rewrite,
@@ -47,21 +47,23 @@ pub(crate) struct Write<'a> {
     pub(crate) purpose: Purpose,
     /// The new record, or `None` to delete it.
     pub(crate) record: Option<Box<Record>>,
-    pub(crate) payload: Payload<'a>,
-    /// The time until which workers must not reserve the queued request.
-    pub(crate) due: Option<Timestamp>,
+    pub(crate) response: Option<&'a RecordedResponse>,
     pub(crate) audit: Option<&'a AuditEntry>,
     /// A time to use instead of the store's clock.
     pub(crate) now: Option<Timestamp>,
 }
 
 impl<'a> Write<'a> {
-    pub(crate) fn put(purpose: Purpose, record: impl Into<Box<Record>>, payload: Payload<'a>) -> Self {
-        Self { record: Some(record.into()), payload, ..Self::delete(purpose) }
+    pub(crate) fn put(
+        purpose: Purpose,
+        record: impl Into<Box<Record>>,
+        response: Option<&'a RecordedResponse>,
+    ) -> Self {
+        Self { record: Some(record.into()), response, ..Self::delete(purpose) }
     }
 
     pub(crate) fn delete(purpose: Purpose) -> Self {
-        Self { purpose, record: None, payload: Payload::None, due: None, audit: None, now: None }
+        Self { purpose, record: None, response: None, audit: None, now: None }
     }
 }
 
@@ -108,73 +110,35 @@ pub(crate) async fn apply(client: &RedisClient, Update { id, expected, put, audi
     update(client, reading, |reading| {
         let actual = match &reading.found {
             Some(found) if found.is_live() => return Ok(Plan::Return(false)),
-            Some(found) => found
-                .value
-                .decode()
-                .map_or(Expected::Corrupt, |(record, _)| Expected::Version(record.token, record.state)),
+            Some(found) => {
+                found.value.decode().map_or(Expected::Corrupt, |record| Expected::Version(record.token, record.state))
+            }
             None => Expected::Absent,
         };
         if actual != *expected {
             return Ok(Plan::Return(false));
         }
-        let write = put.as_ref().map_or(Write::delete(Purpose::Takeover), |FullRecord { record, response, queued }| {
+        let write = put.as_ref().map_or(Write::delete(Purpose::Takeover), |FullRecord { record, response }| {
             let purpose = if actual == Expected::Absent { Purpose::Import } else { Purpose::Takeover };
-            let payload = match (response, queued) {
-                (Some(response), _) => Payload::Response(response),
-                (None, Some(entry)) => {
-                    Payload::Request(QueueTicket { token: entry.token, since: entry.since }, &entry.request)
-                }
-                (None, None) => Payload::None,
-            };
-            Write { due: queued.as_ref().and_then(|entry| entry.due), ..Write::put(purpose, record.clone(), payload) }
+            Write::put(purpose, record.clone(), response.as_deref())
         });
         Ok(Plan::Write(Write { audit: audit.as_ref(), ..write }, true))
     })
     .await
 }
 
-/// Returns the payload that keeps a record's queued request but not its response.
-pub(crate) fn keep_request(found: &StoredRecord) -> Payload<'static> {
-    if found.value.header().is_ok_and(|header| header.has_request) { Payload::Unchanged } else { Payload::None }
-}
-
 /// Builds the call to `scripts/update.lua`.
 fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Call {
-    let Write { purpose, record, payload, due, audit, now } = write;
+    let Write { purpose, record, response, audit, now } = write;
     let found = reading.found.as_ref();
-    let keeps_payload = matches!(payload, Payload::Unchanged);
-
-    // If a corrupt record is purged, its queue member is unknown. The next reservation removes it.
-    let (old_record, old_ticket) = found.and_then(|found| found.value.decode().ok()).unzip();
-    let old_ticket = old_ticket.flatten();
-    let ticket = match payload {
-        Payload::Request(ticket, _) => Some(ticket),
-        Payload::Unchanged => old_ticket,
-        Payload::None | Payload::Response(_) => None,
-    };
-    let changes_queue = ticket != old_ticket || due.is_some() || (purpose == Purpose::Claim && !keeps_payload);
-    // The queue members to remove and to add. Each is empty if there is none.
-    let [dequeued, enqueued] = [old_ticket.zip(old_record.as_ref()), ticket.zip(record.as_deref())].map(|queued| {
-        queued.filter(|_| changes_queue).map(|(ticket, record)| ticket.member(&record.identity)).unwrap_or_default()
-    });
-
-    let mut value = record.as_ref().map(|record| record::encode(record, ticket)).unwrap_or_default();
-    match payload {
-        Payload::Response(response) => value.extend(record::encode_response(response)),
-        Payload::Request(_, request) => value.extend_from_slice(&request.0),
-        Payload::None | Payload::Unchanged => {}
-    }
+    let mut value = record.as_deref().map(record::encode).unwrap_or_default();
+    value.extend(response.map(record::encode_response).unwrap_or_default());
 
     // Before its deadline, a claim can be replaced only because its owner's lease has expired. A
     // heartbeat may renew that lease without changing the record, so the script checks it again.
     let is_before_deadline = found.and_then(StoredRecord::running).is_some_and(|header| reading.now < header.deadline);
     let owner_must_be_dead = is_before_deadline && matches!(purpose, Purpose::Claim | Purpose::Takeover);
-    let is_allowed_when_full = match purpose {
-        // Queued operations must start, because finishing them frees memory.
-        Purpose::Claim => keeps_payload,
-        Purpose::Takeover | Purpose::Progress => true,
-        Purpose::Rewrite | Purpose::Import => false,
-    };
+    let is_allowed_when_full = matches!(purpose, Purpose::Takeover | Purpose::Progress);
     let time_arg = |time: Option<Timestamp>| time.map(|time| time.as_micros().to_string()).unwrap_or_default();
     // Repeating a write that only adds an audit entry would add it twice.
     let at_most_once = purpose == Purpose::Claim || (found.is_none() && record.is_none());
@@ -191,13 +155,9 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         .arg(&reading.id.as_bytes()[..])
         .arg(found.map(|found| found.value.metadata()).unwrap_or_default())
         .arg(value)
-        .arg(flag_arg(keeps_payload))
         .arg(flag_arg(owner_must_be_dead))
         .arg(flag_arg(is_allowed_when_full))
         .arg(claimed_at)
-        .arg(dequeued)
-        .arg(enqueued)
-        .arg(time_arg(due))
         .arg(audit.map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
         .arg(time_arg(audit.map(|entry| entry.at)));
     let wait_for_replicas = matches!(purpose, Purpose::Claim | Purpose::Rewrite | Purpose::Import);

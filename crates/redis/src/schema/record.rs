@@ -1,4 +1,4 @@
-//! The value of a record's key: a header, the details and the payload.
+//! The value of a record's key: a header, the details and the *payload*, which is the response.
 //!
 //! The header has fixed positions, so that scripts can use it (see `scripts/bucket.lua`). Its numbers
 //! are big-endian, and times are in microseconds.
@@ -6,44 +6,41 @@
 //! | Bytes | Field |
 //! |---:|---|
 //! | 8 | Start time of the claim |
-//! | 1 | State: `r` running, `q` queued, `u` unknown, `c` completed or `f` failed |
-//! | 1 | Kind: `1` for a first attempt that `scripts/settle.lua` can end, `q` if there is a queued request, otherwise `-` |
+//! | 1 | State: `r` running, `u` unknown, `c` completed or `f` failed |
+//! | 1 | Kind: `1` for a first attempt that `scripts/settle.lua` can end, otherwise `-` |
 //! | 2 | Response status, or 0 |
 //! | 8 | End time, or 0 |
 //! | 16 | Token |
 //! | 16 | Owner |
-//! | 8 | Scope digest |
 //! | 8 | Retention: the time from the end to the expiry. It is `ttl` until the record ends. |
 //! | 8 | Number of replays |
 //! | 8 | Time from the start to the deadline |
 //! | 4 | Length of the *metadata*, which is the header and the details |
 //!
 //! Most times are relative, so a script sets them all by writing the start or end time. Only Rust reads
-//! the [`Details`]. The payload is the response or the queued request, since no record has both.
+//! the [`Details`].
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use oncekey_core::record::{Lifetimes, Origin, Times};
-use oncekey_core::{Cause, Identity, OperationId, OwnerId, Record, RecordedResponse, State, Timestamp, Token};
-use oncekey_store::{QueuedRequest, stored};
+use oncekey_core::{Cause, OperationId, OwnerId, Record, RecordedResponse, State, Timestamp, Token};
+use oncekey_store::stored;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::keys;
 
-const HEADER_LEN: usize = 88;
+const HEADER_LEN: usize = 80;
 const START_TIME_LEN: usize = 8;
 const KIND_OFFSET: usize = 9;
-const METADATA_LEN_OFFSET: usize = 84;
+const METADATA_LEN_OFFSET: usize = 76;
 
 /// The initial capacity of the buffer for a record's metadata.
 const TYPICAL_METADATA_LEN: usize = 320;
 
 // The values of the kind field.
 const FIRST_ATTEMPT: u8 = b'1';
-const HAS_REQUEST: u8 = b'q';
 const ORDINARY: u8 = b'-';
 
 /// Longer durations are clamped to this value, which Lua's numbers hold exactly.
@@ -68,35 +65,6 @@ struct Details<'a> {
     age: i64,
     attempts: u32,
     cause: Option<&'a str>,
-    /// The token and time of the [`QueueTicket`].
-    ticket: Option<([u8; 16], i64)>,
-}
-
-/// Identifies a queued request.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct QueueTicket {
-    /// The token of the claim that queued the request.
-    pub(crate) token: Token,
-    /// When the request was queued.
-    pub(crate) since: Timestamp,
-}
-
-impl QueueTicket {
-    /// Returns the operation's member in the queue (see `scripts/queue.lua`).
-    pub(crate) fn member(self, identity: &Identity) -> Vec<u8> {
-        let scope = keys::scope_digest(identity.namespace(), identity.scope());
-        [&scope[..], &self.since.as_micros().to_be_bytes(), identity.id().as_bytes()].concat()
-    }
-}
-
-/// The data to store after a record's metadata.
-#[derive(Clone, Copy)]
-pub(crate) enum Payload<'a> {
-    None,
-    Response(&'a RecordedResponse),
-    Request(QueueTicket, &'a QueuedRequest),
-    /// The response or request that is already stored.
-    Unchanged,
 }
 
 /// Converts a duration to microseconds, clamped to [`MAX_DURATION`].
@@ -132,25 +100,17 @@ pub(crate) fn encode_state(state: State, status: Option<u16>) -> [u8; 4] {
 }
 
 /// Encodes a record's metadata. The caller appends the payload.
-pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
+pub(crate) fn encode(record: &Record) -> Vec<u8> {
     let Record { identity, origin, times, lifetimes, .. } = record;
-    let [mut state, mut kind, status_high, status_low] = encode_state(record.state, record.response_status);
-    if record.is_queued() {
-        state = b'q';
-    }
-    if ticket.is_some() {
-        kind = HAS_REQUEST;
-    }
     let ended = times.ended.unwrap_or(times.started);
     let retention = times.expires.map_or(micros(lifetimes.ttl).cast_signed(), |expires| micros_between(ended, expires));
 
     let mut value = Vec::with_capacity(TYPICAL_METADATA_LEN);
     value.put_i64(times.started.as_micros());
-    value.put_slice(&[state, kind, status_high, status_low]);
+    value.put_slice(&encode_state(record.state, record.response_status));
     value.put_i64(if record.state == State::Processing { 0 } else { ended.as_micros() });
     value.put_slice(record.token.as_bytes());
     value.put_slice(record.owner.as_bytes());
-    value.put_slice(&keys::scope_digest(identity.namespace(), identity.scope()));
     value.put_i64(retention.min(micros(MAX_DURATION).cast_signed()));
     value.put_u64(record.replays);
     value.put_i64(micros_between(times.started, times.deadline));
@@ -171,7 +131,6 @@ pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
         age: micros_between(times.created, times.started),
         attempts: record.attempts,
         cause: cause.as_deref(),
-        ticket: ticket.map(|ticket| (*ticket.token.as_bytes(), ticket.since.as_micros())),
     };
     let mut value = postcard::to_extend(&details, value).expect("strings and numbers can be serialized");
     let length = encode_length(value.len());
@@ -181,7 +140,7 @@ pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
 
 /// Encodes a new record for `scripts/claim.lua`, which prepends the start time.
 pub(crate) fn encode_new(record: &Record) -> Vec<u8> {
-    let mut value = encode(record, None);
+    let mut value = encode(record);
     // An outcome clears the cause, which a script cannot do because it is part of the details.
     if record.cause.is_none() {
         value[KIND_OFFSET] = FIRST_ATTEMPT;
@@ -206,11 +165,10 @@ fn encode_length(length: usize) -> [u8; 4] {
 pub(crate) struct Header {
     pub(crate) state: State,
     pub(crate) token: Token,
-    pub(crate) owner: OwnerId,
+    owner: OwnerId,
     pub(crate) started: Timestamp,
     pub(crate) deadline: Timestamp,
     pub(crate) expires: Option<Timestamp>,
-    pub(crate) has_request: bool,
     ended: Option<Timestamp>,
     status: Option<u16>,
     replays: u64,
@@ -238,42 +196,36 @@ impl RecordValue {
         &self.bytes[..(length as usize).max(HEADER_LEN).min(self.bytes.len())]
     }
 
-    /// Returns the response or the queued request, if the value was read with it.
-    pub(crate) fn payload(&self) -> Bytes {
-        self.bytes.slice(self.metadata().len()..)
-    }
-
     pub(crate) fn header(&self) -> Result<Header, Error> {
         let mut header = self.bytes.get(..HEADER_LEN).ok_or_else(|| self.corrupt("the header is truncated"))?;
         let started = Timestamp::from_micros(header.get_i64());
         let state = match header.get_u8() {
-            b'r' | b'q' => State::Processing,
+            b'r' => State::Processing,
             b'u' => State::Unknown,
             b'c' => State::Completed,
             b'f' => State::Failed,
             _ => return Err(self.corrupt("invalid state")),
         };
-        let has_request = header.get_u8() == HAS_REQUEST;
+        let _kind = header.get_u8();
         let status = Some(header.get_u16()).filter(|status| *status != 0);
         let ended = Some(Timestamp::from_micros(header.get_i64())).filter(|_| state != State::Processing);
         let token = Token::from_bytes(header.get_u128().to_be_bytes());
         let owner = OwnerId::from_bytes(header.get_u128().to_be_bytes());
-        let _scope_digest = header.get_u64();
         let retention = header.get_i64();
         let replays = header.get_u64();
         let deadline = add_micros(started, header.get_i64());
         let expires = ended.map(|ended| add_micros(ended, retention));
-        Ok(Header { state, token, owner, started, deadline, expires, has_request, ended, status, replays })
+        Ok(Header { state, token, owner, started, deadline, expires, ended, status, replays })
     }
 
-    /// Decodes the record, and the ticket of its queued request if it has one.
-    pub(crate) fn decode(&self) -> Result<(Record, Option<QueueTicket>), Error> {
+    /// Decodes the record without its response.
+    pub(crate) fn decode(&self) -> Result<Record, Error> {
         let header = self.header()?;
         let details = self.metadata().get(HEADER_LEN..).unwrap_or_default();
         let details: Details<'_> = postcard::from_bytes(details).map_err(|_| self.corrupt("invalid details"))?;
         let identity = [details.namespace, details.scope_source, details.scope, details.key];
         let [run, ttl, unknown_ttl] = details.lifetimes.map(Duration::from_micros);
-        let record = Record {
+        Ok(Record {
             identity: stored::decode_identity(self.id, identity).map_err(|reason| self.corrupt(reason))?,
             state: header.state,
             token: header.token,
@@ -294,16 +246,13 @@ impl RecordValue {
             replays: header.replays,
             cause: details.cause.map(Cause::from_stored),
             transactional: false,
-        };
-        let ticket =
-            |(token, since)| QueueTicket { token: Token::from_bytes(token), since: Timestamp::from_micros(since) };
-        Ok((record, details.ticket.map(ticket)))
+        })
     }
 
     /// Decodes the response. The value must have been read with it.
     pub(crate) fn response(&self) -> Result<Option<Arc<RecordedResponse>>, Error> {
         let Some(status) = self.header()?.status else { return Ok(None) };
-        let mut payload = self.payload();
+        let mut payload = self.bytes.slice(self.metadata().len()..);
         let head_length = payload.try_get_u32().ok().map(|length| length as usize);
         let head_length = head_length.filter(|length| *length < payload.len());
         let head = payload.split_to(head_length.ok_or_else(|| self.corrupt("the response is truncated"))?);

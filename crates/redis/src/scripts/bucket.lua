@@ -7,32 +7,25 @@
 -- ARGV[2]: notification channel
 --
 -- Each script's own arguments follow. `keys.rs` describes the indexes. `schema/record.rs`
--- describes a record's value: a fixed-size header, further metadata, and then the response or the
--- queued request.
+-- describes a record's value: a fixed-size header, further metadata, and then the response.
 
 local prefix, record_prefix, channel = KEYS[1], KEYS[2], ARGV[2]
 
--- The 1-based positions of the fields in a record's header. TOKEN and OWNER are 16 bytes long, and
--- SCOPE is 8 bytes long.
-local STATE, KIND, STATUS, ENDED, TOKEN, OWNER, SCOPE = 9, 10, 11, 13, 21, 37, 53
-local RETENTION, REPLAYS, METADATA_LENGTH = 61, 69, 85
-local HEADER_LENGTH = 88
+-- The 1-based positions of the fields in a record's header. TOKEN and OWNER are 16 bytes long.
+local STATE, KIND, STATUS, ENDED, TOKEN, OWNER = 9, 10, 11, 13, 21, 37
+local RETENTION, REPLAYS, METADATA_LENGTH = 53, 61, 77
+local HEADER_LENGTH = 80
 
 -- Maps the stored letter of a state to the name of its index. Completed ('c') and failed ('f') records
 -- are called settled. They are in no index, and Redis expires them.
-local INDEXES = { r = 'running', q = 'queued', u = 'unknown' }
+local INDEXES = { r = 'running', u = 'unknown' }
 
 -- Returns the letter of a record's state, or nil if the value is missing or has no header.
 local function state_of(value)
   if value and #value >= HEADER_LENGTH then return string.sub(value, STATE, STATE) end
 end
 
--- Whether a record holds a queued request.
-local function has_request(value)
-  return string.sub(value, KIND, KIND) == 'q'
-end
-
--- Returns the length of a value without its response or request.
+-- Returns the length of a value without its response.
 local function metadata_length(value)
   if #value < HEADER_LENGTH then return #value end
   return math.max(HEADER_LENGTH, (struct.unpack('>I4', value, METADATA_LENGTH)))
@@ -44,7 +37,7 @@ local function expiry(value)
   return struct.unpack('>i8', value, ENDED) + retention, retention
 end
 
--- Reads a record without its response or request. Returns false if it does not exist.
+-- Reads a record without its response. Returns false if it does not exist.
 local function read_metadata(id)
   local key = record_prefix .. id
   -- The first 512 bytes usually include all metadata.
@@ -74,11 +67,9 @@ local function is_owner_alive(value)
   return now < leases[owner]
 end
 
--- Builds the reply for a record: {owner alive, value}, or {} if it does not exist. A queued request
--- is left out, because it can be large and only workers need it.
+-- Builds the reply for a record: {owner alive, value}, or {} if it does not exist.
 local function snapshot(value)
   if not value then return {} end
-  if has_request(value) then value = string.sub(value, 1, metadata_length(value)) end
   return { is_owner_alive(value) and 1 or 0, value }
 end
 

@@ -11,14 +11,10 @@
 local id = ARGV[3]
 local expected = ARGV[4] -- The metadata that the caller read.
 local value = ARGV[5] -- The new value, or '' to delete the record.
-local keeps_payload = ARGV[6] ~= '' -- Whether to append the stored response or request to `value`.
-local owner_must_be_dead = ARGV[7] ~= '' -- Whether a valid lease of the old owner prevents the write.
-local is_allowed_when_full = ARGV[8] ~= '' -- Whether to write even at `maxmemory`.
-local claimed_at = ARGV[9] -- The time for listings: a number, 'now', or '' to keep the current one.
-local dequeued = ARGV[10] -- The queue member to remove (see `queue.lua`).
-local enqueued = ARGV[11] -- The queue member to add.
-local due = ARGV[12] -- The time until which `enqueued` is delayed.
-local audit_entry, audit_time = ARGV[13], ARGV[14]
+local owner_must_be_dead = ARGV[6] ~= '' -- Whether a valid lease of the old owner prevents the write.
+local is_allowed_when_full = ARGV[7] ~= '' -- Whether to write even at `maxmemory`.
+local claimed_at = ARGV[8] -- The time for listings: a number, 'now', or '' to keep the current one.
+local audit_entry, audit_time = ARGV[9], ARGV[10]
 
 local key = record_prefix .. id
 local old = read_metadata(id) or ''
@@ -26,12 +22,11 @@ if old ~= expected or (owner_must_be_dead and is_owner_alive(old)) then
   return { stamp, snapshot(read_record(id)) }
 end
 
--- The states are 'r' (running), 'q' (queued), 'u' (unknown), 'c' (completed) and 'f' (failed). The last
+-- The states are 'r' (running), 'u' (unknown), 'c' (completed) and 'f' (failed). The last
 -- two are called settled. They have a key TTL and count toward totals instead of being indexed.
 local old_state, state = state_of(old), state_of(value)
 local was_settled = old_state == 'c' or old_state == 'f'
 local old_length = was_settled and redis.call('STRLEN', key)
-if keeps_payload then value = value .. redis.call('GETRANGE', key, format_integer(#old), '-1') end
 if claimed_at == '' and INDEXES[old_state] then
   claimed_at = redis.call('ZSCORE', prefix .. INDEXES[old_state], id)
 end
@@ -57,16 +52,6 @@ unindex_except(id, state)
 if was_settled then
   add_total(old_state, -1, expiry(old))
   add_total('b', -old_length, expiry(old))
-end
-
-if dequeued ~= '' then
-  redis.call('ZREM', prefix .. 'waiting', dequeued)
-  redis.call('ZREM', prefix .. 'later', dequeued)
-end
-if enqueued ~= '' and due == '' then
-  redis.call('ZADD', prefix .. 'waiting', '0', enqueued)
-elseif enqueued ~= '' then
-  redis.call('ZADD', prefix .. 'later', due, enqueued)
 end
 
 -- `trail` is the audit log (see `audit_log.rs`).

@@ -94,12 +94,12 @@ async fn unreadable_after(damage: &str) -> [bool; 2] {
 #[tokio::test]
 async fn tampered_records_are_unreadable() {
     // Replaces the record `one` with a Lua expression over the values of `one` (`own`) and `other`
-    // (`foreign`). Bytes 85 to 88 of a value hold the length of its metadata, which the response
+    // (`foreign`). Bytes 77 to 80 of a value hold the length of its metadata, which the response
     // follows (see `src/schema/record.rs`). The encrypted fingerprint is stored as `sealed HEX`.
     let replace_with = |value: &str| {
         format!(
             "local own, foreign = redis.call('GET', one), redis.call('GET', other) \
-             local function length(value) return (struct.unpack('>I4', value, 85)) end \
+             local function length(value) return (struct.unpack('>I4', value, 77)) end \
              local function metadata(value) return value:sub(1, length(value)) end \
              local function response(value) return value:sub(length(value) + 1) end \
              local function overwrite(at, bytes) return own:sub(1, at - 1) .. bytes .. own:sub(at + #bytes) end \

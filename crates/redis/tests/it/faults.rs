@@ -6,11 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, State, Timestamp};
+use oncekey_core::{State, Timestamp};
 use oncekey_redis::{RedisStore, preflight};
 use oncekey_store::{
-    ActionResult, Claim, ClaimResult, Clock as _, Filter, ManualClock, QueuedRequest, StoreError, StoreHandle,
-    SweepStats,
+    ActionResult, Claim, ClaimResult, Clock as _, Filter, ManualClock, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::store::{Actions as _, existing_record, granted, samples, written};
@@ -112,26 +111,6 @@ async fn claim_may_have_been_applied_if_wait_is_rejected() {
     server.command(&["ACL", "SETUSER", "default", "-wait"]).expect("revoke the command");
     let result = store.claim(samples::claim_for("k")).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
-}
-
-#[tokio::test]
-async fn unreplicated_enqueue_is_not_confirmed() {
-    let (master, replica) = (server("").await, server("").await);
-    let options = options(&master.url());
-    let request = QueuedRequest("request".into());
-    let enqueue = || Claim { owner: OwnerId::UNASSIGNED, request: Some(request.clone()), ..samples::claim_for("k") };
-    let first = open(options.clone()).await;
-    granted(&first.claim(enqueue()).await);
-
-    let store = open(options.with_wait_replicas(1).with_timeout(Duration::from_secs(3))).await;
-    let confirm = || store.claim(Claim { must_exist: true, request: Some(QueuedRequest("".into())), ..enqueue() });
-    let result = confirm().await;
-    assert!(result.is_err(), "{result:?}");
-
-    replica.command(&["REPLICAOF", "127.0.0.1", &master.address().port().to_string()]).expect("replicate");
-    existing_record(Ok(wait_until("the confirmation", async || confirm().await.ok()).await));
-    let reserved = first.reserve(10, Duration::from_mins(1), None).await.expect("reserve");
-    assert!(matches!(&reserved[..], [only] if only.request.0 == request.0), "the request is still queued");
 }
 
 #[tokio::test]

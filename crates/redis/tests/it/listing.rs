@@ -108,10 +108,8 @@ async fn export_needs_nothing_but_the_records() {
     let namespace: oncekey_core::Namespace = "shop".parse().expect("namespace");
     let (store, shop) = (open(options.clone()).await, open(options.with_namespace(namespace.clone())).await);
     let mut expected = insert_many(&store, "k", 3).await;
-    let [running, unknown, mut queued] = ["running", "unknown", "queued"].map(samples::claim_for);
-    queued.owner = oncekey_core::OwnerId::UNASSIGNED;
-    queued.request = Some(oncekey_store::QueuedRequest("request".into()));
-    for claim in [&running, &unknown, &queued] {
+    let [running, unknown] = ["running", "unknown"].map(samples::claim_for);
+    for claim in [&running, &unknown] {
         granted(&store.claim(claim.clone()).await);
         expected.insert(claim.identity.id());
     }
@@ -129,7 +127,6 @@ async fn export_needs_nothing_but_the_records() {
         server.command(&["EVAL", script, "0"]).expect("run script");
         let exported: Vec<_> = store.export().try_collect().await.expect("export");
         assert_eq!(exported.iter().map(|full| full.record.identity.id()).collect::<BTreeSet<_>>(), expected);
-        assert_eq!(exported.iter().filter(|full| full.queued.is_some()).count(), 1);
         let namespaces = store.backend().transfer().expect("durable store").namespaces().await.expect("namespaces");
         assert!(namespaces.contains(&namespace), "{namespaces:?}");
     }

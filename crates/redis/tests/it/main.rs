@@ -7,7 +7,6 @@ mod faults;
 mod fixture;
 mod listing;
 mod locks;
-mod queue;
 mod records;
 mod settled;
 mod tls;

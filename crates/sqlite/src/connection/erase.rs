@@ -1,11 +1,10 @@
-//! Removes deleted credentials from the database file and the write-ahead log.
+//! Removes purged responses from the database file and the write-ahead log.
 //!
 //! The writer normally uses `secure_delete = FAST`, which adds no I/O but leaves freed pages intact.
 //! A batch that deletes sensitive data switches to `ON`, which overwrites them too. The log still
 //! holds earlier versions of those pages, so it is truncated afterwards.
 //!
-//! Queued requests, for example, can contain credentials in their headers. A batch is one transaction
-//! of the writer thread.
+//! A batch is one transaction of the writer thread.
 
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
-//! Inserts a claim or returns the existing record. Enqueueing is a claim with a stored request.
+//! Inserts a claim or returns the existing record.
 
 use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{Claim, ClaimResult, QueueEntry, StoreError};
+use oncekey_store::{Claim, ClaimResult};
 use rusqlite::Connection;
 
 use crate::error::Error;
-use crate::{queue, row};
+use crate::row;
 
 /// See [`oncekey_store::Store::claim`]. An existing record includes its response only if the body is at
 /// most 16 KiB, so that large reads do not block the writer.
@@ -22,21 +22,13 @@ pub(crate) fn claim(connection: &Connection, claim: &Claim, now: Timestamp) -> R
         ClaimChange::Put(record) => {
             if let Some((seq, _)) = stored {
                 row::delete(connection, seq)?;
-                // Another attempt still needs the queued request, but a new operation does not.
-                if claim.replaces.is_some_and(|expected| expected.expired) {
-                    queue::discard(connection, id)?;
-                }
             }
             row::insert(connection, None, &record)?;
-            if let Some(request) = claim.request.clone() {
-                let entry = QueueEntry { request, token: claim.token, since: now, due: None };
-                queue::enqueue(connection, &claim.identity, &entry)?;
-            }
             Ok(ClaimResult::Granted { attempt: record.attempts, now })
         }
         ClaimChange::AlreadyGranted { attempt } => Ok(ClaimResult::Granted { attempt, now }),
         ClaimChange::Exists => {
-            let (seq, mut found) = stored.ok_or_else(StoreError::record_missing)?;
+            let (seq, mut found) = stored.expect("a record prevented the claim");
             if found.record.response_status.is_some()
                 && let Some(response) = connection.prepare_cached(SMALL_RESPONSE)?.query([seq])?.next()?
             {

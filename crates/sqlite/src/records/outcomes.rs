@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Event, OperationId, State, Timestamp, Token};
+use oncekey_core::{Event, OperationId, Timestamp, Token};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::error::Error;
-use crate::{queue, row};
+use crate::row;
 
 /// See [`oncekey_store::Store::finish`]. A record that fences the outcome is returned without its response.
 pub(crate) fn finish(
@@ -18,12 +18,9 @@ pub(crate) fn finish(
     outcome: &Outcome,
     now: Timestamp,
 ) -> Result<WriteResult, Error> {
-    // The common case completes a running claim that has no queued request. It does not need to
-    // decode the record.
-    const FIND_RUNNING: &str = "\
-        SELECT seq, ttl FROM records
-        WHERE id = ?1 AND token = ?2 AND state = 'processing' AND ttl >= 0
-            AND NOT EXISTS (SELECT 1 FROM queue WHERE id = ?1)";
+    // The common case completes a running claim. It does not need to decode the record.
+    const FIND_RUNNING: &str =
+        "SELECT seq, ttl FROM records WHERE id = ?1 AND token = ?2 AND state = 'processing' AND ttl >= 0";
     const COMPLETE: &str = "\
         UPDATE records SET state = 'completed', ended = ?2, expires = ?3, response_status = ?4, cause = NULL
         WHERE seq = ?1";
@@ -44,14 +41,9 @@ pub(crate) fn finish(
     let expires = match change::on_outcome(&found.record, token, outcome.event, outcome.status(), now) {
         OutcomeChange::Put(record) => {
             row::finish(connection, seq, &record, response)?;
-            // An unknown operation keeps its request because it may be retried.
-            if record.state != State::Unknown {
-                queue::discard(connection, id)?;
-            }
             record.times.expires.unwrap_or(now)
         }
         OutcomeChange::Delete => {
-            queue::discard(connection, id)?;
             row::delete(connection, seq)?;
             now
         }

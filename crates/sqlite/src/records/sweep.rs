@@ -3,19 +3,19 @@
 //! A claim expires when its deadline passes or its node's lease runs out. The sweep runs on the
 //! writer thread, so each call does a limited amount of work to avoid delaying new claims.
 
-use oncekey_core::{Namespace, OperationId, Timestamp};
+use oncekey_core::{Namespace, Timestamp};
 use oncekey_store::SweepStats;
 use rusqlite::{Connection, params};
 
+use crate::audit_log;
 use crate::error::Error;
 use crate::row::{self, IS_OPEN, Statement};
-use crate::{audit_log, queue};
 
 /// Limits the body bytes deleted per call. Deleting a body reads all its pages and blocks claims.
 const MAX_SWEEP_BYTES: i64 = 8 * 1024 * 1024;
 
 /// Marks up to `?2` claims that are past their deadline or their node's lease (`alive_until`) at the time
-/// `?1`. `is_queued = 0` excludes queued records, which belong to no node and would otherwise look expired.
+/// `?1`.
 ///
 /// A claim past its deadline ends as of that deadline, so that its expiry does not depend on how late
 /// the sweep runs. The TTL is capped to prevent an overflow.
@@ -25,7 +25,7 @@ static MARK_UNKNOWN: Statement = Statement::new(|| {
              ended = min(?1, deadline), expires = min(?1, deadline) + min(unknown_ttl, 1 << 62)
          WHERE seq IN (
              SELECT seq FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
-             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0
+             WHERE {IS_OPEN} AND state = 'processing'
                  AND (deadline <= ?1 OR alive_until IS NULL OR alive_until <= ?1)
              LIMIT ?2)"
     )
@@ -33,7 +33,7 @@ static MARK_UNKNOWN: Statement = Statement::new(|| {
 
 /// Selects up to `?2` records that have expired at the time `?1`, with the size of their bodies.
 const EXPIRED: &str = "\
-    SELECT seq, id, ifnull(length(body), 0) FROM records INDEXED BY records_expiry LEFT JOIN responses USING (seq)
+    SELECT seq, ifnull(length(body), 0) FROM records INDEXED BY records_expiry LEFT JOIN responses USING (seq)
     WHERE expires <= ?1 ORDER BY expires LIMIT ?2";
 
 /// See [`oncekey_store::Store::sweep`]. It reads columns instead of decoding records, so that a
@@ -49,13 +49,12 @@ pub(crate) fn sweep(
     let marked_unknown = connection.prepare_cached(&MARK_UNKNOWN)?.execute(params)? as u64;
 
     let mut select = connection.prepare_cached(EXPIRED)?;
-    let expired = select.query_map(params, |row| <(i64, [u8; 16], i64)>::try_from(row))?;
+    let expired = select.query_map(params, |row| <(i64, i64)>::try_from(row))?;
     let (mut deleted, mut bytes) = (0, 0);
-    for (seq, id, size) in expired.collect::<Result<Vec<_>, _>>()? {
+    for (seq, size) in expired.collect::<Result<Vec<_>, _>>()? {
         if bytes >= MAX_SWEEP_BYTES {
             break;
         }
-        queue::discard(connection, OperationId::from_bytes(id))?;
         row::delete(connection, seq)?;
         (deleted, bytes) = (deleted + 1, bytes + size);
     }

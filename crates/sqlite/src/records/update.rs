@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::connection::erase;
 use crate::error::Error;
-use crate::{audit_log, queue, row};
+use crate::{audit_log, row};
 
 /// Selects the row ID of the record `?1`, and whether it may be changed: it is in the namespace `?2`, has
 /// the token `?3` and state `?4` unless they are NULL, and has no live claim at the time `?5`. It reads
@@ -31,13 +31,9 @@ pub(crate) fn apply(
         (Expected::Absent, None, None) => {}
         (Expected::Absent, None, Some(full)) => insert_oldest(connection, full)?,
         (Expected::Absent, Some(_), _) | (_, None | Some((_, false)), _) => return Ok(false),
-        (_, Some((seq, true)), Some(full)) => {
-            queue::discard(connection, *id)?;
-            row::finish(connection, seq, &full.record, full.response.as_deref())?;
-        }
+        (_, Some((seq, true)), Some(full)) => row::finish(connection, seq, &full.record, full.response.as_deref())?,
         (_, Some((seq, true)), None) => {
             erase::enable(connection)?;
-            queue::discard(connection, *id)?;
             row::delete(connection, seq)?;
         }
     }
@@ -47,10 +43,9 @@ pub(crate) fn apply(
     Ok(true)
 }
 
-fn insert_oldest(connection: &Connection, FullRecord { record, response, queued }: &FullRecord) -> Result<(), Error> {
+fn insert_oldest(connection: &Connection, FullRecord { record, response }: &FullRecord) -> Result<(), Error> {
     let mut select = connection.prepare_cached("SELECT ifnull(min(seq), 0) - 1 FROM records")?;
     let seq = select.query_row([], |row| row.get(0))?;
     row::insert(connection, Some(seq), record)?;
-    row::write_response(connection, seq, response.as_deref())?;
-    queued.as_ref().map_or(Ok(()), |entry| queue::enqueue(connection, &record.identity, entry))
+    row::write_response(connection, seq, response.as_deref())
 }

@@ -3,9 +3,9 @@
 mod batching;
 mod corruption;
 mod durability;
+mod erasure;
 mod files;
 mod fixture;
-mod queue_storage;
 
 use fixture::fixture;
 use oncekey_testkit::store::suite;

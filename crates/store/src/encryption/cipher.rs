@@ -1,4 +1,4 @@
-//! Serializes and encrypts responses, fingerprints and queued requests.
+//! Serializes and encrypts responses and fingerprints.
 //!
 //! Each value is encrypted into an envelope (see `envelope.rs`) and *bound* to associated data (AAD),
 //! such as its record's ID. Decryption fails unless it is given the same associated data, so a value
@@ -15,12 +15,12 @@ use super::envelope::{AssociatedData, DecryptError};
 use super::keys::Keys;
 use crate::error::StoreError;
 use crate::handle::{Cipher, StoreHandle};
-use crate::record::{Claim, RecordSnapshot, ReservedOperation};
+use crate::record::{Claim, RecordSnapshot};
 
 /// The size of the length that precedes the head in the plaintext of a response.
 const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
 
-/// How to treat responses and queued requests stored before encryption was enabled.
+/// How to treat responses stored before encryption was enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PlaintextPolicy {
@@ -34,7 +34,7 @@ pub enum PlaintextPolicy {
 impl StoreHandle {
     /// Encrypts the store's data at rest with `keys`, in place of any earlier keys.
     ///
-    /// Responses, fingerprints and queued requests are encrypted. Scopes, keys, paths and statuses are not, because
+    /// Responses and fingerprints are encrypted. Scopes, keys, paths and statuses are not, because
     /// stores use them to find records. A transactional route cannot use an encrypted store.
     #[must_use]
     pub fn with_encryption(self, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
@@ -54,9 +54,6 @@ impl Cipher for RecordCipher {
         let id = claim.identity.id();
         let plaintext = [&claim.fingerprint.digest()[..], claim.fingerprint.recipe().to_string().as_bytes()].concat();
         claim.fingerprint = Fingerprint::encrypted(&self.keys.encrypt(&fingerprint_aad(id), &plaintext)?);
-        if let Some(request) = &mut claim.request {
-            request.0 = with_request_aad(id, claim.token, |aad| self.keys.encrypt(aad, &request.0))?.into();
-        }
         Ok(())
     }
 
@@ -84,18 +81,6 @@ impl Cipher for RecordCipher {
             *response = Arc::new(RecordedResponse::encrypted(response.status, Bytes::new()));
         }
         Err(error.into())
-    }
-
-    fn decrypt_operation(&self, reserved: &mut ReservedOperation) -> Result<(), Box<dyn Error>> {
-        self.decrypt_record(&mut reserved.snapshot)?;
-        let (id, request) = (reserved.snapshot.record.identity.id(), &mut reserved.request.0);
-        match with_request_aad(id, reserved.queue_token, |aad| self.keys.decrypt(aad, request)) {
-            Ok(plaintext) => *request = plaintext.into(),
-            Err(error) if !is_plaintext_request(error, request) => return Err(error.into()),
-            Err(_) if self.plaintext == PlaintextPolicy::Allow => {}
-            Err(_) => return Err(DecryptError::Plaintext.into()),
-        }
-        Ok(())
     }
 }
 
@@ -151,24 +136,9 @@ fn decrypt_fingerprint(keys: &Keys, id: OperationId, encrypted: &[u8]) -> Result
     if fingerprint.ciphertext().is_none() { Ok(fingerprint) } else { Err(DecryptError::Malformed) }
 }
 
-/// Returns whether a stored request failed to decrypt because it is not encrypted.
-///
-/// An unencrypted HTTP request can start with the same byte as an envelope. It continues with the major
-/// HTTP version (1 or 2) and the 32-bit length of its method, whose high bytes are zero. An envelope
-/// has a pseudorandom key ID in that position.
-fn is_plaintext_request(error: DecryptError, stored: &[u8]) -> bool {
-    matches!((error, stored), (DecryptError::Malformed, _) | (DecryptError::UnknownKey(_), [_, 1 | 2, 0, 0, 0, ..]))
-}
-
 /// A fingerprint is bound only to the record ID, because it carries over between attempts.
 const fn fingerprint_aad(id: OperationId) -> AssociatedData<'static> {
     AssociatedData { purpose: "fingerprint", id, context: &[] }
-}
-
-/// A request is bound to the token of the claim that queued it, so that an earlier request cannot be
-/// substituted.
-fn with_request_aad<T>(id: OperationId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
-    f(&AssociatedData { purpose: "request", id, context: &[queue_token.as_bytes()] })
 }
 
 /// A response is bound to its status and to the record's token and state, so that the response of an

@@ -8,15 +8,13 @@ use foldhash::HashMap;
 use oncekey_core::{OperationId, OwnerId, Record, RecordedResponse, State, Timestamp};
 
 use crate::audit::{AuditEntry, MAX_AUDIT_ENTRIES};
-use crate::queue::QueueEntry;
 use crate::record::RecordSnapshot;
 
-/// A record with its response and queued request.
+/// A record with its response.
 pub(super) struct Entry {
     /// Boxed to keep entries small, because the table moves all of them when it grows.
     pub(super) record: Box<Record>,
     pub(super) response: Option<EncodedResponse>,
-    pub(super) queued: Option<Box<QueueEntry>>,
     /// The sequence number of the current claim, which orders listings.
     pub(super) seq: i64,
 }
@@ -43,13 +41,6 @@ impl EncodedResponse {
 }
 
 impl Entry {
-    /// Prevents the queued operation from being reserved before `until`.
-    pub(super) fn delay_until(&mut self, until: Timestamp) {
-        if let Some(queued) = &mut self.queued {
-            queued.due = Some(until);
-        }
-    }
-
     /// Returns the approximate size in bytes.
     fn size(&self) -> u64 {
         let identity = &self.record.identity;
@@ -80,12 +71,8 @@ pub(super) struct Table {
 #[derive(Default)]
 pub(super) struct Indexes {
     pub(super) by_expiry: BTreeSet<(Timestamp, OperationId)>,
-    /// The `processing` records that are not queued. Their claims may have expired.
+    /// The `processing` records. Their claims may have expired.
     pub(super) running: BTreeSet<OperationId>,
-    /// The queued operations that have never been reserved, by age and sequence number.
-    pub(super) ready: BTreeSet<(Timestamp, i64, OperationId)>,
-    /// All other queued operations, by due time.
-    pub(super) delayed: BTreeSet<(Timestamp, OperationId)>,
     /// The number of records in each stored state, in the order of [`State::ALL`].
     pub(super) counts: [u64; State::ALL.len()],
     pub(super) bytes: u64,
@@ -97,21 +84,16 @@ impl Indexes {
         fn set_member<T: Ord>(index: &mut BTreeSet<T>, member: T, is_present: bool) {
             _ = if is_present { index.insert(member) } else { index.remove(&member) };
         }
-        let Entry { record, queued, seq, .. } = entry;
+        let Entry { record, .. } = entry;
         let id = record.identity.id();
         for (total, amount) in [(&mut self.counts[record.state as usize], 1), (&mut self.bytes, entry.size())] {
             *total = if is_present { *total + amount } else { *total - amount };
         }
-        if record.state == State::Processing && !record.is_queued() {
+        if record.state == State::Processing {
             set_member(&mut self.running, id, is_present);
         }
         if let Some(expires) = record.times.expires {
             set_member(&mut self.by_expiry, (expires, id), is_present);
-        }
-        match queued.as_deref() {
-            Some(QueueEntry { due: Some(due), .. }) => set_member(&mut self.delayed, (*due, id), is_present),
-            Some(QueueEntry { since, .. }) => set_member(&mut self.ready, (*since, *seq, id), is_present),
-            None => {}
         }
     }
 }
@@ -155,12 +137,6 @@ impl Table {
     pub(super) fn snapshot(&self, id: OperationId, now: Timestamp) -> Option<RecordSnapshot> {
         let response = self.records.get(&id)?.response.as_ref().map(|response| Arc::new(response.decode()));
         Some(RecordSnapshot { response, ..self.metadata(id, now)? })
-    }
-
-    /// Iterates over all queued requests and their records.
-    pub(super) fn queued(&self) -> impl Iterator<Item = (&Record, &QueueEntry)> {
-        let ids = self.indexes.ready.iter().map(|(.., id)| id).chain(self.indexes.delayed.iter().map(|(_, id)| id));
-        ids.map(|id| &self.records[id]).filter_map(|entry| Some((&*entry.record, entry.queued.as_deref()?)))
     }
 
     /// To limit memory use, the size limit of the log applies here instead of during sweeps.

@@ -4,10 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OperationId, OwnerId, Token};
-use oncekey_store::{
-    ActionResult, AdminAction, Claim, ClaimResult, QueuedRequest, Resolution, Store, StoreError, StoreHandle,
-};
+use oncekey_core::{OperationId, OwnerId};
+use oncekey_store::{ActionResult, AdminAction, Resolution, Store, StoreError, StoreHandle};
 
 use crate::store::samples;
 
@@ -16,16 +14,6 @@ use crate::store::samples;
 pub trait Actions: Sync {
     /// Returns a handle to the store.
     fn handle(&self) -> StoreHandle;
-
-    /// Claims a key together with a queued request.
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.handle().claim(Claim { request: Some(request), ..claim }).await
-    }
-
-    /// Returns a queued request as it is stored, and the token under which it was queued.
-    async fn load_request(&self, id: OperationId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        Ok(self.handle().backend().queue_entry(id).await?.map(|entry| (entry.token, entry.request)))
-    }
 
     /// Ends a lease.
     async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {

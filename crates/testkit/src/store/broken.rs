@@ -8,11 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{OperationId, OwnerId, RecordedResponse, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, RecordedResponse, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
-    QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update,
-    WriteResult,
+    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 
 use crate::store::samples;
@@ -138,27 +137,6 @@ impl Store for BrokenStore {
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         self.inner.guarantee().await
-    }
-
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.inner.reserve(limit, reserve_for, except).await
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.inner.queued_bytes(scope).await
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.inner.reschedule(id, token, schedule).await
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        self.inner.queue_entry(id).await
     }
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {

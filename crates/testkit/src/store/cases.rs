@@ -14,7 +14,6 @@ pub mod leases;
 pub mod listing;
 pub mod namespaces;
 pub mod outcomes;
-pub mod queue;
 pub mod reclaim;
 pub mod responses;
 pub mod sweep;

@@ -9,11 +9,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OperationId, OwnerId, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
-    QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreHandle, StoreInfo,
-    SweepStats, Update, WriteResult,
+    RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
 };
 use parking_lot::Mutex;
 
@@ -30,13 +29,7 @@ pub enum Op {
     Heartbeat,
     ReleaseLease,
     Sweep,
-    Enqueue,
-    Reserve,
-    ReserveExcept,
-    QueuedBytes,
-    Reschedule,
-    Discard,
-    QueueEntry,
+    SetExpiry,
     AddReplays,
     List,
     Resolve,
@@ -177,9 +170,6 @@ impl Store for FaultyStore {
     }
 
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        if claim.request.is_some() {
-            return self.intercept(Op::Enqueue, self.inner.claim(claim)).await;
-        }
         *self.last_claim.lock() = Some(claim.clone());
         self.intercept(Op::Claim, self.inner.claim(claim)).await
     }
@@ -217,28 +207,6 @@ impl Store for FaultyStore {
         self.intercept(Op::Guarantee, self.inner.guarantee()).await
     }
 
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let op = if except.is_some() { Op::ReserveExcept } else { Op::Reserve };
-        self.intercept(op, self.inner.reserve(limit, reserve_for, except)).await
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.intercept(Op::QueuedBytes, self.inner.queued_bytes(scope)).await
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.intercept(Op::Reschedule, self.inner.reschedule(id, token, schedule)).await
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        self.intercept(Op::QueueEntry, self.inner.queue_entry(id)).await
-    }
-
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         self.intercept(Op::List, self.inner.list(filter, cursor, limit)).await
     }
@@ -248,7 +216,7 @@ impl Store for FaultyStore {
             Some(Update { expected: Expected::Absent, put: Some(_), .. }) => Op::Import,
             Some(Update { expected: Expected::Absent, .. }) | None => Op::LogSweep,
             Some(Update { put: None, .. }) => Op::Purge,
-            Some(Update { audit: None, .. }) => Op::Discard,
+            Some(Update { audit: None, .. }) => Op::SetExpiry,
             Some(_) => Op::Resolve,
         };
         self.intercept(op, self.inner.update(updates)).await

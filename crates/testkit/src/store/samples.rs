@@ -74,8 +74,6 @@ pub fn claim(identity: &Identity, owner: OwnerId) -> Claim {
         lifetimes: LIFETIMES,
         replaces: None,
         cause: None,
-        must_exist: false,
-        request: None,
         transactional: false,
     }
 }

@@ -107,23 +107,6 @@ macro_rules! suite {
                 gauges_report_oldest_claim
                 gauges_report_sweep_lag
                 weak_guarantee_lists_its_causes;
-            queue:
-                queued_operation_never_expires
-                queued_request_round_trips
-                enqueue_is_idempotent
-                enqueue_with_must_exist_writes_nothing
-                reservation_hides_operation
-                only_one_worker_starts_operation
-                known_outcome_discards_request
-                rescheduled_operation_is_retried
-                failed_operation_can_be_enqueued_again
-                discard_requires_unknown_record_and_matching_token
-                request_can_be_loaded
-                queued_bytes_are_measured
-                queued_operation_can_be_purged
-                busy_scope_does_not_starve_others
-                every_operation_starts_once
-                gauges_report_backlog;
         }
     };
     // The internal rule. For `group: case_a case_b;`, it generates a module
@@ -150,8 +133,7 @@ macro_rules! namespace_suite {
         $crate::suite! {
             @$fixture;
             namespaces:
-                other_namespace_cannot_be_read_or_changed
-                each_namespace_has_its_own_queue;
+                other_namespace_cannot_be_read_or_changed;
         }
     };
 }

@@ -7,11 +7,9 @@ use http::Response;
 use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse};
-use oncekey_store::RecordSnapshot;
-use oncekey_store::queue::FOREVER;
+use oncekey_store::{FOREVER, RecordSnapshot};
 
 use super::attempt::{Attempt, NotExecuted};
-use super::mode::ExecutionMode;
 use super::reply::Reply;
 use super::settings::MAX_TIMEOUT;
 use super::timers::Timers;
@@ -28,8 +26,6 @@ pub struct Call {
     pub origin: Origin,
     /// The route's policy. A timeout of more than 365 days counts as 365 days.
     pub policy: Arc<Policy>,
-    /// Whether to execute or enqueue the operation.
-    pub mode: ExecutionMode,
     /// The request, and the service that executes it.
     pub handler: Box<dyn Handler>,
     /// Measures the time spent executing and waiting.

@@ -1,25 +1,22 @@
 //! Decides what a call does about an existing record.
 //!
-//! The decision uses the record's *effective state*, which adds three cases to the stored states.
-//! `Absent` is an expired record, and `Queued` is waiting for a worker. `Abandoned` is an expired
-//! claim on a transactional route, whose transaction has not committed.
+//! The decision uses the record's *effective state*, which adds two cases to the stored states. `Absent` is an
+//! expired record. `Abandoned` is an expired claim on a transactional route, whose transaction has not committed.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
+use oncekey_core::policy::{Policy, RecoveryAction};
 use oncekey_core::{Cause, EffectiveState, Fingerprint, RecordedResponse, effective_state};
 use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
-use super::mode::ExecutionMode;
 use super::reply::Reply;
 
 /// The facts about a call that affect its [`Decision`].
 #[derive(Clone, Copy)]
-pub(super) struct DecisionContext<'a> {
-    /// Whether the record belongs to this request. For a worker, whether it is the reserved record.
+pub(super) struct DecisionContext {
+    /// Whether the record belongs to this request.
     pub(super) is_same_request: bool,
-    pub(super) mode: &'a ExecutionMode,
     /// Whether the time in the snapshot may be used to expire the record.
     pub(super) trust_clock: bool,
     /// Whether the call waited for the record's latest execution.
@@ -43,9 +40,6 @@ pub(super) struct Reclaim {
     /// Why an earlier attempt may have taken effect. The claim carries it, or a failed retry would turn
     /// an `unknown` record into a `failed` one.
     pub(super) cause: Option<Cause>,
-    /// Whether the outcome of the record's latest attempt is unknown.
-    pub(super) is_takeover: bool,
-    pub(super) attempts: u32,
     /// The time since the operation's first claim, when the record was read.
     pub(super) age: Duration,
 }
@@ -66,55 +60,34 @@ pub(super) fn completed_response(found: RecordSnapshot, fingerprint: &Fingerprin
 ///
 /// The order of the checks matters. An expired record is replaced even if it is unreadable, an
 /// unreadable record is never compared, and a different request learns nothing about the record.
-pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &Policy) -> Decision {
-    use EffectiveState::{Abandoned, Absent, Completed, Failed, Processing, Queued, Unknown};
+pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Policy) -> Decision {
+    use EffectiveState::{Abandoned, Absent, Completed, Failed, Processing, Unknown};
 
     let record = &found.record;
     let state = effective_state(record, found.now, found.owner_alive, cx.trust_clock);
     let expected = ExpectedRecord { token: record.token, state: record.state, expired: state == Absent };
     let cause = record.uncertainty().filter(|_| state != Absent);
-    let is_takeover = cause.is_some() && state != Queued;
     let age = if state == Absent { Duration::ZERO } else { record.age(found.now) };
-    let reclaim = Decision::Reclaim(Reclaim { expected, cause, is_takeover, attempts: record.attempts, age });
-    let is_worker = matches!(cx.mode, ExecutionMode::Dequeued(_));
-    let accepted = Decision::Reply(Reply::Accepted { newly_queued: false });
+    let reclaim = Decision::Reclaim(Reclaim { expected, cause, age });
     let replay = |response| {
         let response = Arc::clone(response);
         Decision::Reply(Reply::Replayed { response, waited: cx.waited, retryable: state == Failed })
     };
 
     match (state, &found.response) {
-        // The record changed after the worker reserved it. It may have been purged and its key reused, so
-        // claiming it would execute the purged request, which the worker still has in memory.
-        _ if is_worker && !cx.is_same_request => Decision::Reply(Reply::InProgress),
-        // Replacing an expired record starts a new operation. A worker has only the expired operation's
-        // request, which may already have run, so it must not do that.
-        (Absent, _) if is_worker => Decision::Reply(Reply::Unknown { recoverable: false }),
         (Absent, _) => reclaim,
         _ if found.is_encrypted() => Decision::Reply(Reply::Unreadable),
-
-        // A worker starts queued records, recovers unknown ones and leaves the rest alone.
-        (Queued, _) if is_worker => reclaim,
-        (Processing | Completed | Failed, _) if is_worker => Decision::Reply(Reply::InProgress),
-
         _ if !cx.is_same_request => Decision::Reply(Reply::KeyReused),
 
         (Completed, Some(response)) => replay(response),
         (Completed, None) => Decision::Reply(Reply::Unreadable),
 
-        // A response such as a 401 normally deletes the record. A queued operation keeps it so that
-        // its client can poll, but other calls must execute instead of replaying it.
-        (Failed, Some(response)) if policy.recording.listed_class(response.status) == Some(ResponseClass::Released) => {
-            reclaim
-        }
         // Waiters share the failed response. Later calls execute again.
         (Failed, Some(response)) if cx.waited => replay(response),
         // Both are safe to execute again, whatever `on_unknown` says. An abandoned transaction has not
         // committed, and it no longer can once the new claim replaces its token.
         (Failed | Abandoned, _) => reclaim,
 
-        (Queued, _) => accepted,
-        (Processing, _) if matches!(cx.mode, ExecutionMode::Enqueue(_)) => accepted,
         (Processing, _) => Decision::WaitForOwner,
 
         // The application sent a 2xx without completing the record, so it may have written outside
@@ -139,8 +112,7 @@ pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
 pub(super) mod tests {
     use oncekey_core::policy::OnUnknown;
     use oncekey_core::record::Times;
-    use oncekey_core::{Fingerprint, OwnerId, Record, State};
-    use oncekey_store::QueuedRequest;
+    use oncekey_core::{Fingerprint, Record, State};
     use oncekey_testkit::store::{START, samples};
 
     use super::*;
@@ -151,8 +123,6 @@ pub(super) mod tests {
         Expired,
         Encrypted,
         NoResponse,
-        Unauthorized,
-        Queued,
         OwnerDead,
         Transactional,
         Uncertain(Cause),
@@ -161,8 +131,6 @@ pub(super) mod tests {
         OtherRequest,
         Waited,
         ClockAhead,
-        Enqueue,
-        Worker,
         RetryPolicy,
     }
 
@@ -191,7 +159,6 @@ pub(super) mod tests {
         let mut found = snapshot(state);
         let mut is_same_request = true;
         let mut policy = Policy::default();
-        let mut mode = ExecutionMode::Immediate;
         let mut trust_clock = true;
         let mut waited = false;
         for given in given {
@@ -199,10 +166,6 @@ pub(super) mod tests {
                 Given::Expired => found.record.times.expires = Some(START),
                 Given::Encrypted => found.record.fingerprint = Fingerprint::encrypted(b"ciphertext"),
                 Given::NoResponse => found.response = None,
-                Given::Unauthorized => {
-                    Arc::make_mut(found.response.as_mut().unwrap()).status = http::StatusCode::UNAUTHORIZED;
-                }
-                Given::Queued => found.record.owner = OwnerId::UNASSIGNED,
                 Given::OwnerDead => found.owner_alive = false,
                 Given::Transactional => found.record.transactional = true,
                 Given::Uncertain(cause) => found.record.cause = Some(cause),
@@ -211,12 +174,10 @@ pub(super) mod tests {
                 Given::OtherRequest => is_same_request = false,
                 Given::Waited => waited = true,
                 Given::ClockAhead => trust_clock = false,
-                Given::Enqueue => mode = ExecutionMode::Enqueue(QueuedRequest("request".into())),
-                Given::Worker => mode = ExecutionMode::Dequeued(found.record.token),
                 Given::RetryPolicy => policy.on_unknown = OnUnknown::Retry,
             }
         }
-        let decision = decide(&found, &DecisionContext { is_same_request, mode: &mode, trust_clock, waited }, &policy);
+        let decision = decide(&found, DecisionContext { is_same_request, trust_clock, waited }, &policy);
         if let Decision::Reclaim(Reclaim { expected, .. }) = &decision {
             assert_eq!((expected.token, expected.state), (found.record.token, state));
         }
@@ -224,14 +185,12 @@ pub(super) mod tests {
             Decision::Reply(Reply::Replayed { retryable: true, .. }) => "share failure",
             Decision::Reply(Reply::Replayed { waited: true, .. }) => "share response",
             Decision::Reply(Reply::Replayed { .. }) => "replay",
-            Decision::Reply(Reply::Accepted { newly_queued: false }) => "accepted",
-            Decision::Reply(Reply::InProgress) => "in progress",
             Decision::Reply(Reply::Unreadable) => "unreadable",
             Decision::Reply(Reply::Unknown { recoverable: true }) => "recoverable unknown",
             Decision::Reply(Reply::Unknown { recoverable: false }) => "unknown",
             Decision::Reply(Reply::KeyReused) => "key reused",
             Decision::Reply(other) => panic!("unexpected reply {other:?}"),
-            Decision::Reclaim(reclaim) if reclaim.is_takeover => "take over",
+            Decision::Reclaim(reclaim) if reclaim.cause.is_some() => "take over",
             Decision::Reclaim(reclaim) if reclaim.expected.expired => "new operation",
             Decision::Reclaim(_) => "retry",
             Decision::WaitForOwner => "wait",
@@ -270,16 +229,12 @@ pub(super) mod tests {
         let table: &[(State, &[Given], &str)] = &[
             (Completed, &[], "replay"),
             (Completed, &[Waited], "share response"),
-            (Completed, &[Enqueue], "replay"),
             (Completed, &[NoResponse], "unreadable"),
             (Failed, &[], "retry"),
             (Failed, &[Waited], "share failure"),
             (Failed, &[Waited, NoResponse], "retry"),
-            (Failed, &[Waited, Unauthorized], "retry"),
             (Processing, &[], "wait"),
             (Processing, &[RetryPolicy], "wait"),
-            (Processing, &[Enqueue], "accepted"),
-            (Processing, &[Queued], "accepted"),
             // Expiry comes first, but needs a trusted clock and a finished record.
             (Completed, &[Expired, Encrypted, OtherRequest], "new operation"),
             (Unknown, &[Expired], "new operation"),
@@ -287,12 +242,10 @@ pub(super) mod tests {
             (Processing, &[Expired], "wait"),
             // An unreadable record is neither compared nor executed.
             (Failed, &[Encrypted, OtherRequest], "unreadable"),
-            (Processing, &[Encrypted, Queued, Worker], "unreadable"),
             // Requests are compared in every state.
             (Completed, &[OtherRequest], "key reused"),
             (Failed, &[OtherRequest], "key reused"),
             (Processing, &[OtherRequest], "key reused"),
-            (Processing, &[OtherRequest, Queued], "key reused"),
             (Unknown, &[OtherRequest, RetryPolicy], "key reused"),
             // Unknown outcomes follow the policy.
             (Unknown, &[], "unknown"),
@@ -302,7 +255,6 @@ pub(super) mod tests {
             (Unknown, &[RetryPolicy, LastAttempt], "unknown"),
             (Unknown, &[RetryPolicy, PastRetryWindow], "unknown"),
             (Unknown, &[RetryPolicy, PastRetryWindow, Waited], "unknown"),
-            (Unknown, &[RetryPolicy, PastRetryWindow, Worker], "unknown"),
             (Unknown, &[RetryPolicy, PastRetryWindow, ClockAhead], "recoverable unknown"),
             (Failed, &[PastRetryWindow], "retry"),
             (Processing, &[OwnerDead], "unknown"),
@@ -311,21 +263,11 @@ pub(super) mod tests {
             // A transactional attempt needs no policy, unless the record has another reason to be unknown.
             (Processing, &[Transactional], "wait"),
             (Processing, &[Transactional, OwnerDead, LastAttempt, ClockAhead, Waited], "retry"),
-            (Processing, &[Transactional, OwnerDead, Worker], "retry"),
             (Processing, &[Transactional, OwnerDead, RetryPolicy, PastRetryWindow], "retry"),
             (Processing, &[Transactional, OwnerDead, OtherRequest], "key reused"),
             (Processing, &[Transactional, OwnerDead, Uncertain(Cause::Timeout)], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy, Waited], "unknown"),
-            // Workers act only on queued and unknown records.
-            (Processing, &[Worker, Queued], "retry"),
-            (Processing, &[Worker, Queued, OtherRequest], "in progress"),
-            (Processing, &[Worker], "in progress"),
-            (Completed, &[Worker], "in progress"),
-            (Failed, &[Worker], "in progress"),
-            (Unknown, &[Worker], "unknown"),
-            (Unknown, &[Worker, Expired], "unknown"),
-            (Unknown, &[Worker, RetryPolicy], "take over"),
         ];
         for &(state, given, expected) in table {
             assert_eq!(describe_decision(state, given), expected, "{state} record with {given:?}");

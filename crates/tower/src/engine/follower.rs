@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Fingerprint, State};
 use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::call::Call;
-use super::decide::completed_response;
 use super::flight::{Flight, Phase};
-use super::mode::ExecutionMode;
 use super::node::Node;
 use super::reply::Reply;
 use super::timers::TimerGuard;
@@ -55,31 +52,23 @@ impl<'a> Follower<'a> {
     }
 
     async fn follow(&mut self, flight: &Flight) -> Option<Reply> {
-        let Call { identity, policy, mode, timers, .. } = self.call;
-        let enqueues = matches!(mode, ExecutionMode::Enqueue(_));
+        let Call { identity, policy, timers, .. } = self.call;
         let mut check_delay = FIRST_COMMIT_CHECK_DELAY;
         loop {
             let changed = flight.changed();
             let (phase, fingerprint) = flight.state();
             let deadline = self.deadline(&phase);
             let is_same_request = self.call.matches(&fingerprint);
-            let can_share_reply = is_same_request && !enqueues;
             match phase {
-                Phase::Ended(reply) => return reply.filter(|_| can_share_reply),
+                Phase::Ended(reply) => return reply.filter(|_| is_same_request),
                 // A call that differs from the leader is not rejected yet. The record may have been
                 // fingerprinted with older settings, under which the call matches.
                 Phase::Claiming => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
-                running if enqueues => {
-                    let is_local = matches!(running, Phase::Executing(_));
-                    if let Some(reply) = Box::pin(self.answer_enqueue(&fingerprint, is_local)).await {
-                        return Some(reply);
-                    }
-                }
                 Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
             }
-            if can_share_reply && self.slot.is_none() {
+            if is_same_request && self.slot.is_none() {
                 let per_key = Some((flight.id, policy.max_waiters_per_key));
                 self.slot = self.node.waiters.try_acquire(identity.scope().into(), per_key);
                 if self.slot.is_none() {
@@ -89,7 +78,7 @@ impl<'a> Follower<'a> {
             self.timer.get_or_insert_with(|| timers.start_wait());
 
             // An application can commit its response long before its attempt ends.
-            let checks_commit = policy.transactional && can_share_reply;
+            let checks_commit = policy.transactional && is_same_request;
             let wake_at = if checks_commit { deadline.min(Instant::now() + check_delay) } else { deadline };
             let changed = timeout_at(wake_at, changed);
             let changed = match &mut self.slot {
@@ -106,22 +95,6 @@ impl<'a> Follower<'a> {
                 return Some(Reply::InProgress);
             }
             check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);
-        }
-    }
-
-    /// Answers a call that would queue an operation which the flight shows as running.
-    ///
-    /// A flight ends only after its outcome is written, so a poll may already have shown that outcome to the client.
-    /// The record therefore decides. Returns `None` if it has ended without a response to replay. The call then waits
-    /// for the flight to end, and starts again.
-    async fn answer_enqueue(&self, fingerprint: &Fingerprint, is_local: bool) -> Option<Reply> {
-        match self.node.read(self.call.identity.id()).await {
-            Ok(None) => None,
-            Ok(Some(found)) if found.record.state != State::Processing => completed_response(found, fingerprint)
-                .map(|response| Reply::Replayed { response, waited: false, retryable: false }),
-            // This node's claim was granted, so it is known to be durable.
-            Ok(Some(_)) | Err(_) if is_local => Some(Reply::Accepted { newly_queued: false }),
-            Ok(Some(_)) | Err(_) => Some(self.node.accept_duplicate(self.call).await),
         }
     }
 }

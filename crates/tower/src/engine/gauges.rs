@@ -19,8 +19,6 @@ const QUERY_TIMEOUT: Duration = Duration::from_mins(1);
 pub(super) fn updater(store: StoreHandle, flights: Flights) -> impl Future<Output = ()> + Send {
     let records = State::ALL.map(|state| (state, gauge!("oncekey_records", "state" => state.name())));
     let size = gauge!("oncekey_store_size_bytes");
-    let queue_length = gauge!("oncekey_queue_length");
-    let oldest_queued = gauge!("oncekey_queue_oldest_age_seconds");
     let oldest_processing = gauge!("oncekey_processing_oldest_age_seconds");
     let sweep_lag = gauge!("oncekey_sweep_lag_seconds");
     async move {
@@ -32,8 +30,6 @@ pub(super) fn updater(store: StoreHandle, flights: Flights) -> impl Future<Outpu
                         gauge.set(to_f64(stats.stats.records.get(state.name()).copied().unwrap_or(0)));
                     }
                     size.set(to_f64(stats.stats.bytes));
-                    queue_length.set(to_f64(stats.backlog));
-                    oldest_queued.set(stats.oldest_queued.unwrap_or_default());
                     sweep_lag.set(stats.oldest_expired.unwrap_or_default());
                     oldest_claim = stats.oldest_processing;
                 }

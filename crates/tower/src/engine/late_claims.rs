@@ -4,12 +4,11 @@
 //! that was meant to end it, or after its record was released or purged. The owner's heartbeat would
 //! then keep it valid although nothing executes, so the owner keeps checking for it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncekey_core::{Event, OperationId, Record, State, Timestamp, Token, transition};
-use oncekey_store::{Claim, ClaimResult, Outcome, RetrySchedule, StoreError, StoreHandle};
+use oncekey_store::{Outcome, StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
@@ -21,72 +20,24 @@ const WATCH_FOR: Duration = Duration::from_hours(1);
 /// connection that was still open.
 const MAX_WATCHED: usize = 50_000;
 
-/// The limit on the bytes of queued requests that watched claims keep in memory.
-const MAX_REQUEST_BYTES: usize = 64 * 1024 * 1024;
-
 /// Records per query.
 const BATCH_SIZE: usize = 500;
 
-/// How to end an abandoned claim.
-#[derive(Clone, Copy)]
-pub(super) enum Cleanup {
-    /// Record `Fail` or `Revert` if nothing was executed, or `MarkUnknown` if the execution was lost.
-    Record(Event),
-    /// Return the operation to the queue.
-    Requeue(RetrySchedule),
-}
-
-impl Cleanup {
-    /// Makes the write once. It has no effect unless the record has `token`.
-    pub(super) async fn apply(
-        self,
-        store: &StoreHandle,
-        id: OperationId,
-        token: Token,
-        restore: Option<&Claim>,
-    ) -> Result<(), StoreError> {
-        match self {
-            Self::Record(event) => store.finish(id, token, Outcome { event, response: None }).await.map(drop),
-            Self::Requeue(schedule) => requeue(store, id, token, schedule, restore).await.map(drop),
-        }
-    }
-}
-
-/// Returns an operation that has had no effect to the queue. Returns `false` if the claim was lost.
-///
-/// If the worker's lease has lapsed, a sweep may have marked the record unknown, and its request may be
-/// gone. The claim `restore` then replaces exactly that record with a queued one.
-pub(super) async fn requeue(
-    store: &StoreHandle,
-    id: OperationId,
-    token: Token,
-    schedule: RetrySchedule,
-    restore: Option<&Claim>,
-) -> Result<bool, StoreError> {
-    let is_requeued = store.reschedule(id, token, schedule).await?;
-    let Some(restore) = restore.filter(|_| !is_requeued) else { return Ok(is_requeued) };
-    match store.claim(restore.clone()).await {
-        Err(error) if error.is_record_missing() => Ok(false),
-        result => Ok(matches!(result?, ClaimResult::Granted { .. })),
-    }
-}
-
 /// A claim with an unacknowledged write (a *copy*) that may still reach the store.
-#[derive(Clone)]
+#[derive(Clone, Copy)]
 pub(super) struct LateClaim {
     id: OperationId,
     token: Token,
-    cleanup: Cleanup,
-    /// For a worker's claim, see [`requeue`].
-    restore: Option<Arc<Claim>>,
+    /// The event that ends the claim once it has arrived.
+    cleanup: Event,
     /// When the outcome was written, if it left a record that must be kept.
     recorded_at: Option<Timestamp>,
 }
 
 impl LateClaim {
     /// Describes a claim under which nothing was or will be executed.
-    pub(super) fn abandoned(id: OperationId, token: Token, cleanup: Cleanup, restore: Option<Arc<Claim>>) -> Self {
-        Self { id, token, cleanup, restore, recorded_at: None }
+    pub(super) const fn abandoned(id: OperationId, token: Token, cleanup: Event) -> Self {
+        Self { id, token, cleanup, recorded_at: None }
     }
 
     /// Describes a claim that ended with `event` at the store time `at`. Returns `None` if the
@@ -100,20 +51,11 @@ impl LateClaim {
             Event::Fail => at,
             _ => Some(at?),
         };
-        Some(Self { id, token, cleanup: Cleanup::Record(Event::Release), restore: None, recorded_at })
-    }
-
-    fn request_len(&self) -> usize {
-        self.restore.as_ref().and_then(|restore| restore.request.as_ref()).map_or(0, |request| request.0.len())
+        Some(Self { id, token, cleanup: Event::Release, recorded_at })
     }
 
     fn has_arrived(&self, record: &Record) -> bool {
-        let is_open = match self.cleanup {
-            Cleanup::Record(event) => transition(Some(record.state), event, true).is_ok(),
-            // A sweep may have found the claim before this check did.
-            Cleanup::Requeue(_) if record.state == State::Unknown => self.restore.is_some(),
-            Cleanup::Requeue(_) => record.state == State::Processing && !record.is_queued(),
-        };
+        let is_open = transition(Some(record.state), self.cleanup, true).is_ok();
         // A record created before the outcome was written is the original, not a late copy. It can
         // be `processing` again if a failover lost the outcome, and must not be deleted.
         let is_copy = self.recorded_at.is_none_or(|at| record.state == State::Processing && record.times.created > at);
@@ -133,11 +75,8 @@ impl LateClaims {
     }
 
     /// Watches a claim. It stays on the list after it is found, because there may be several copies.
-    pub(super) fn watch(&self, mut claim: LateClaim) {
+    pub(super) fn watch(&self, claim: LateClaim) {
         let mut watched = self.watched.lock();
-        claim
-            .restore
-            .take_if(|_| watched.iter().map(|(_, claim)| claim.request_len()).sum::<usize>() > MAX_REQUEST_BYTES);
         if watched.len() < MAX_WATCHED {
             watched.push((Instant::now(), claim));
         } else {
@@ -157,7 +96,7 @@ impl LateClaims {
         loop {
             ticks.tick().await;
             self.watched.lock().retain(|(since, _)| since.elapsed() < WATCH_FOR);
-            let claims: Vec<_> = self.watched.lock().iter().map(|(_, claim)| claim.clone()).collect();
+            let claims: Vec<_> = self.watched.lock().iter().map(|(_, claim)| *claim).collect();
             for batch in claims.chunks(BATCH_SIZE) {
                 if !matches!(timeout(lease / 3, self.check(batch)).await, Ok(Ok(()))) {
                     tracing::debug!("cannot check for late claims; retrying at the next interval");
@@ -173,9 +112,9 @@ impl LateClaims {
         for claim in batch {
             if found.iter().any(|snapshot| claim.has_arrived(&snapshot.record)) {
                 tracing::warn!(operation = %claim.id, "ending a claim that reached the store late");
-                writes.push(claim.cleanup.apply(&self.store, claim.id, claim.token, claim.restore.as_deref()));
+                writes.push(self.store.finish(claim.id, claim.token, Outcome { event: claim.cleanup, response: None }));
             }
         }
-        join_all(writes).await.into_iter().collect()
+        join_all(writes).await.into_iter().try_for_each(|written| written.map(drop))
     }
 }

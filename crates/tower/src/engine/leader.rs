@@ -16,10 +16,8 @@ use futures_util::FutureExt as _;
 use http::Response;
 use oncekey_core::policy::Policy;
 use oncekey_core::redirect::moves_request;
-use oncekey_core::{Cause, Event, OperationId, OwnerId, State};
-use oncekey_store::{
-    Claim, ExpectedRecord, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault,
-};
+use oncekey_core::{Cause, Event, OperationId, State};
+use oncekey_store::{Claim, Outcome, RecordSnapshot, StoreError, WriteResult, fault};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
@@ -28,16 +26,14 @@ use super::attempt::{Attempt, NotExecuted};
 use super::call::{Answer, Call, CallResult, Classified, Execution, Failure};
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
-use super::late_claims::Cleanup;
 use super::lock::LockWait;
-use super::mode::ExecutionMode;
 use super::node::Node;
 use super::poller::PollResult;
 use super::reply::{Replies, Reply};
 use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
 use super::transactional::{self, MISSING_COMMIT, Report};
 use super::writer::{ClaimError, Claimed, OpenClaim};
-use super::{backoff, lock, random, spans};
+use super::{lock, random, spans};
 use crate::body::ResponseBody;
 use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
@@ -58,13 +54,11 @@ pub(super) struct Leader<'a> {
     original: Option<Box<Response<ResponseBody>>>,
     /// Whether the leader has seen that the operation may have run. It then never fails open.
     may_have_run: bool,
-    /// For a worker, the request that it reserved.
-    reserved_request: Option<QueuedRequest>,
 }
 
 /// The call that the leader works for.
 pub(super) struct Caller {
-    /// `None` once the result is sent, and for a worker.
+    /// `None` once the result is sent.
     pub(super) sender: Option<oneshot::Sender<Answer>>,
     pub(super) arrived: Instant,
     /// Whether the call has waited for an execution of its operation.
@@ -89,9 +83,9 @@ impl Caller {
 }
 
 /// A record, and this node's elapsed time from before it was read.
-pub(super) struct Found {
-    pub(super) snapshot: Box<RecordSnapshot>,
-    pub(super) requested_at: Duration,
+struct Found {
+    snapshot: Box<RecordSnapshot>,
+    requested_at: Duration,
 }
 
 /// Everything that the leader holds while it executes.
@@ -104,35 +98,22 @@ struct Grant<'a> {
     _permit: FairPermit,
 }
 
-/// The store's reply to a settlement.
-enum Written {
-    Outcome(WriteResult),
-    Requeued,
-    Unconfirmed,
-}
-
 impl<'a> Leader<'a> {
     pub(super) fn new(node: &'a Node, guard: LeaderGuard, policy: &'a Arc<Policy>, caller: Caller) -> Self {
         let (id, may_have_run) = (guard.flight.id, caller.has_followed);
-        Self { node, guard, id, policy, caller, original: None, may_have_run, reserved_request: None }
+        Self { node, guard, id, policy, caller, original: None, may_have_run }
     }
 
-    /// Drives the flight to its end. A worker passes the record and the request that it reserved, and uses
-    /// the returned reply. Must run in a task that callers cannot cancel.
-    pub(super) async fn run(mut self, call: Box<Call>, reserved: Option<(Found, QueuedRequest)>) -> Reply {
-        let found;
-        (found, self.reserved_request) = reserved.unzip();
+    /// Drives the flight to its end. Must run in a task that callers cannot cancel.
+    pub(super) async fn run(mut self, call: Box<Call>) {
         let mut result = None;
         let mut unused = None;
-        let replies = match self.acquire(&call, found).await {
+        let replies = match self.acquire(&call).await {
             Ok(grant) if self.node.store.locks().is_some() => Box::pin(self.execute_with_lock(grant, call)).await,
             Ok(grant) => self.execute(grant, call).await,
-            Err(Replies { reply: Reply::StoreUnavailable, .. }) if self.may_fail_open(&call) => {
+            Err(Replies { reply: Reply::StoreUnavailable, .. }) if self.policy.fail_open && !self.may_have_run => {
                 result = Box::pin(self.fail_open(call)).await;
                 Replies::shared(if result.is_some() { Reply::InProgress } else { Reply::StoreUnavailable })
-            }
-            Err(replies @ Replies { reply: Reply::Accepted { newly_queued: false }, .. }) => {
-                Replies { reply: Box::pin(self.node.accept_duplicate(&call)).await, ..replies }
             }
             Err(replies) => {
                 unused = Some(call);
@@ -142,9 +123,8 @@ impl<'a> Leader<'a> {
         let result = result.unwrap_or_else(|| self.result_for_caller(&replies));
         // End the flight before replying. After a released key, the client may send a different
         // request at once, which would be rejected if it joined this flight.
-        self.guard.finish(replies.is_shared.then(|| replies.reply.clone()));
+        self.guard.finish(replies.is_shared.then_some(replies.reply));
         self.caller.send((result, unused));
-        replies.reply
     }
 
     fn result_for_caller(&mut self, replies: &Replies) -> CallResult {
@@ -171,14 +151,13 @@ impl<'a> Leader<'a> {
 impl<'a> Leader<'a> {
     /// Asks for a claim until it is granted or the record provides a reply. Every further round means that
     /// another node has changed the record, and the caller's wait limits their number.
-    async fn acquire(&mut self, call: &Call, mut found: Option<Found>) -> Result<Grant<'a>, Replies> {
+    async fn acquire(&mut self, call: &Call) -> Result<Grant<'a>, Replies> {
         if self.node.store.is_out_of_service() {
             // The store that replaced this one may have a record of the operation.
             self.may_have_run = true;
             return Err(Replies::shared(Reply::StoreUnavailable));
         }
-        if matches!(call.mode, ExecutionMode::Immediate)
-            && self.node.store.locks().is_some()
+        if self.node.store.locks().is_some()
             && Box::pin(lock::is_held_for(&self.node.store, self.id, &call.fingerprint)).await
         {
             Box::pin(self.wait_for_owner(call)).await?;
@@ -186,32 +165,29 @@ impl<'a> Leader<'a> {
         let mut replaces = None;
         let mut found_at = Duration::ZERO;
         loop {
-            if let Some(found) = found.take() {
-                found_at = found.requested_at;
-                replaces = Box::pin(self.on_existing(call, &found, replaces.is_some())).await?;
-            }
             let mut permit = self.node.inflight.empty_permit(call.identity.scope().into());
             if !permit.try_grow(1, 1) {
                 Box::pin(self.wait_for_permit(call, &mut permit)).await?;
             }
             fault::point("before_claim").await;
             let (heartbeat_at, requested_at) = (self.node.lease.renewed_at(), self.node.clock.elapsed());
-            let claimed = match call.mode {
-                ExecutionMode::Enqueue(_) => Claimed::Exists(Box::pin(self.enqueue(call, replaces)).await?),
-                _ => self.claim(call, replaces).await?,
-            };
-            match claimed {
-                Claimed::Exists(snapshot) => found = Some(Found { snapshot, requested_at }),
+            match self.claim(call, replaces).await? {
+                Claimed::Exists(snapshot) => {
+                    found_at = requested_at;
+                    let found = Found { snapshot, requested_at };
+                    // Give the permit back first, because this call may now wait for another node's execution.
+                    drop(permit);
+                    replaces = Box::pin(self.on_existing(call, &found, replaces.is_some())).await?;
+                }
                 Claimed::Granted(claim) => {
                     let since_found = self.node.clock.elapsed().saturating_sub(found_at);
                     let granted = Granted {
                         token: claim.token,
                         number: claim.number,
                         earlier_cause: replaces.and_then(|reclaim| reclaim.cause),
-                        is_queued: matches!(call.mode, ExecutionMode::Dequeued(_)),
                         age: replaces.map_or(Duration::ZERO, |reclaim| reclaim.age.saturating_add(since_found)),
                     };
-                    if replaces.is_some_and(|reclaim| reclaim.is_takeover) {
+                    if granted.earlier_cause.is_some() {
                         self.node.counters.takeovers.increment(1);
                         tracing::warn!(
                             parent: &self.caller.span, operation = %self.id, attempt = claim.number,
@@ -227,42 +203,21 @@ impl<'a> Leader<'a> {
     async fn claim(&mut self, call: &Call, replaces: Option<Reclaim>) -> Result<Claimed<'a>, Replies> {
         let node = self.node;
         let cause = replaces.and_then(|reclaim| reclaim.cause);
-        // How to end the claim if it is written but never executed.
-        let (request, cleanup) = match &call.mode {
-            ExecutionMode::Immediate => (None, Some(Cleanup::Record(cause.map_or(Event::Fail, Event::Revert)))),
-            ExecutionMode::Dequeued(_) => {
-                let attempts = replaces.map_or(0, |reclaim| reclaim.attempts);
-                (None, Some(Cleanup::Requeue(RetrySchedule { delay: backoff::after_unreachable(), attempts })))
-            }
-            // A retry may already have found the queued record and received a 202. Ending it would cancel
-            // an operation that the client expects to run.
-            ExecutionMode::Enqueue(request) => (Some(request.clone()), None),
-        };
         let claim = Box::new(Claim {
             identity: call.identity.clone(),
             token: random::token(),
-            owner: if request.is_some() { OwnerId::UNASSIGNED } else { node.lease.owner },
+            owner: node.lease.owner,
             fingerprint: call.fingerprint.clone(),
             origin: call.origin.clone(),
             lifetimes: self.policy.timing.lifetimes(node.settings.lease),
             replaces: replaces.map(|reclaim| reclaim.expected),
             cause,
-            must_exist: matches!(call.mode, ExecutionMode::Dequeued(_)),
-            transactional: self.policy.transactional && request.is_none(),
-            request,
+            transactional: self.policy.transactional,
         });
-        let restore = self.reserved_request.clone().map(|request| {
-            Arc::new(Claim {
-                token: random::token(),
-                owner: OwnerId::UNASSIGNED,
-                replaces: Some(ExpectedRecord { token: claim.token, state: State::Unknown, expired: false }),
-                transactional: false,
-                request: Some(request),
-                ..Claim::clone(&claim)
-            })
-        });
+        // This event ends the claim if it is written but never executed.
+        let cleanup = cause.map_or(Event::Fail, Event::Revert);
         let span = spans::claim(&self.caller.span, self.id);
-        let result = pin!(node.writer.claim(claim, cleanup, restore)).instrument(span.clone()).await;
+        let result = pin!(node.writer.claim(claim, cleanup)).instrument(span.clone()).await;
         spans::on_claim(&span, &result);
         // A retried record keeps its original fingerprint.
         if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
@@ -272,43 +227,14 @@ impl<'a> Leader<'a> {
         result.map_err(|error| {
             Replies::shared(match error {
                 ClaimError::Unavailable | ClaimError::Expired => Reply::StoreUnavailable,
-                ClaimError::Cancelled => Reply::InProgress,
                 ClaimError::Unreadable => Reply::Unreadable,
             })
         })
     }
 
-    /// Stores the record and its request for a worker (protocol rule L2), or returns the existing record.
-    async fn enqueue(&mut self, call: &Call, replaces: Option<Reclaim>) -> Result<Box<RecordSnapshot>, Replies> {
-        let node = self.node;
-        // Without a lease, `oncekey copy` may have moved the records to another store, and a write to the
-        // old one would be lost. An execution makes the same check in `Attempt::begin`.
-        if !node.lease.is_valid() && (node.lease.renew().await.is_err() || !node.lease.is_valid()) {
-            return Err(Replies::shared(Reply::StoreUnavailable));
-        }
-        let bytes = if let ExecutionMode::Enqueue(request) = &call.mode { request.0.len() } else { 0 };
-        let Some(space) = node.backlog.reserve(&node.store, call.identity.scope(), bytes as u64).await else {
-            // A duplicate needs no space and is served from its record.
-            let existing = self.read().await?.filter(|_| replaces.is_none());
-            return existing.map(|found| found.snapshot).ok_or(Replies::shared(Reply::Overloaded));
-        };
-        if let Claimed::Exists(snapshot) = self.claim(call, replaces).await? {
-            return Ok(snapshot);
-        }
-        space.keep();
-        node.enqueued.notify_one();
-        Err(Replies::shared(Reply::Accepted { newly_queued: true }))
-    }
-
     /// Waits for an execution permit. It reads the record first, because a replay must not wait for one.
     async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
-        let mut deadline = Instant::now() + self.policy.timing.wait_limit();
-        // Only clients get the short overload timeout. If a worker gave up, its operation would stay
-        // reserved, and no other worker could start it until the reservation expired.
-        let is_worker = matches!(call.mode, ExecutionMode::Dequeued(_));
-        if !is_worker {
-            deadline = deadline.min(Instant::now() + OVERLOAD_TIMEOUT);
-        }
+        let deadline = Instant::now() + OVERLOAD_TIMEOUT;
         if let Ok(Ok(Some(found))) = timeout_at(deadline, self.read()).await {
             self.decide(call, &found)?;
         }
@@ -316,7 +242,7 @@ impl<'a> Leader<'a> {
             return Err(Replies::shared(Reply::Overloaded));
         }
         // Do not claim for a caller that has disconnected during the wait. It will retry.
-        if is_worker || self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::Overloaded)) }
+        if self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::Overloaded)) }
     }
 
     /// Acts on the record that prevented a claim. Returns what the next claim replaces. `was_refused` means
@@ -327,8 +253,7 @@ impl<'a> Leader<'a> {
             self.wait_for_owner(call).await?;
             return Ok(None);
         };
-        // Usually an application's open transaction has locked the row. A worker does not wait for that,
-        // because it reserves the operation again later.
+        // Pause before the next try. Usually an application's open transaction has locked the row.
         if was_refused {
             self.check_caller_waits()?;
             if found.snapshot.record.transactional {
@@ -346,13 +271,9 @@ impl<'a> Leader<'a> {
     fn decide(&mut self, call: &Call, found: &Found) -> Result<Option<Reclaim>, Replies> {
         let Found { snapshot, requested_at } = found;
         let trust_clock = self.node.lease.store_time.observe(snapshot.now, *requested_at);
-        let is_same_request = match call.mode {
-            ExecutionMode::Dequeued(token) => token == snapshot.record.token,
-            _ => !snapshot.is_encrypted() && call.matches(&snapshot.record.fingerprint),
-        };
-        let context =
-            DecisionContext { is_same_request, mode: &call.mode, trust_clock, waited: self.caller.has_waited };
-        let decision = decide(snapshot, &context, self.policy);
+        let is_same_request = !snapshot.is_encrypted() && call.matches(&snapshot.record.fingerprint);
+        let context = DecisionContext { is_same_request, trust_clock, waited: self.caller.has_waited };
+        let decision = decide(snapshot, context, self.policy);
         // If the flight adopted the fingerprint of another request, calls that match that record would
         // join and receive a reply that is not theirs.
         self.guard.flight.set_fingerprint(if is_same_request {
@@ -469,7 +390,7 @@ impl<'a> Leader<'a> {
         // If the leader is dropped from here on, the operation may have taken effect. A transaction cannot
         // commit once its claim has ended, so it is still cleaned up as if it had never started.
         if !policy.transactional {
-            claim.set_cleanup(Cleanup::Record(Event::MarkUnknown(Cause::OwnerLost)));
+            claim.set_cleanup(Event::MarkUnknown(Cause::OwnerLost));
         }
         fault::point("after_claim").await;
         let started = Instant::now();
@@ -493,7 +414,7 @@ impl<'a> Leader<'a> {
         };
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
-        // A takeover that was allowed in time may have waited in the queue since.
+        // The window for a takeover may have closed since the record was read, for example if the process was paused.
         let execution = if granted.is_too_late(policy) {
             Err(Failure::NotSent(NotExecuted::because("retry_window has passed")))
         } else {
@@ -568,31 +489,31 @@ impl<'a> Leader<'a> {
         fault::point("before_record").await;
         let deadline = Instant::now() + policy.timing.record_timeout;
         let written =
-            with_deadline(deadline, pin!(self.write(&claim, &settlement, true))).instrument(span.clone()).await;
+            with_deadline(deadline, pin!(self.write(granted, &settlement.outcome))).instrument(span.clone()).await;
         drop(stream_end);
         let written = match written {
             Ok(written) => written,
-            Err(_) => Box::pin(self.write_after_responding(&claim, &mut settlement)).instrument(span.clone()).await,
+            Err(_) => Box::pin(self.write_after_responding(granted, &mut settlement)).instrument(span.clone()).await,
         };
 
         let _entered = span.enter();
         let event = settlement.outcome.event;
         let (ended_at, found) = match &written {
-            Written::Outcome(WriteResult::Written { now, .. }) => (Some(*now), None),
-            Written::Outcome(WriteResult::Fenced(found)) => (found.as_ref().map(|found| found.now), found.as_deref()),
-            Written::Requeued | Written::Unconfirmed => (None, None),
+            Some(WriteResult::Written { now, .. }) => (Some(*now), None),
+            Some(WriteResult::Fenced(found)) => (found.as_ref().map(|found| found.now), found.as_deref()),
+            None => (None, None),
         };
         claim.close(event, ended_at);
         let committed = committed_response(policy, granted, found);
-        if policy.transactional && !matches!(written, Written::Unconfirmed) {
+        if policy.transactional && written.is_some() {
             report.send(node, &settlement, committed.map(AsRef::as_ref));
         }
         match written {
-            Written::Outcome(WriteResult::Written { .. }) => {
+            Some(WriteResult::Written { .. }) => {
                 spans::set_outcome(&span, "written");
                 settlement.replies
             }
-            Written::Outcome(WriteResult::Fenced(_)) => {
+            Some(WriteResult::Fenced(_)) => {
                 // Losing the race to the application's commit is normal. So is repeating a release that has
                 // already deleted the record.
                 if policy.transactional || event == Event::Release {
@@ -604,55 +525,35 @@ impl<'a> Leader<'a> {
                 }
                 settle_fenced(policy, granted, settlement, &self.guard.flight.state().1, found)
             }
-            Written::Requeued => {
-                tracing::info!(operation = %id, attempts = settlement.requeue, "queued operation rescheduled");
-                let was_sent = settlement.requeue == Some(granted.number);
-                Replies::private(if was_sent { Reply::Accepted { newly_queued: false } } else { Reply::NotExecuted })
-            }
-            Written::Unconfirmed => {
+            None => {
                 spans::set_error(&span, "given_up");
-                // Only a response that does not depend on the write may be delivered without it.
-                let original = settlement.replies.original.filter(|_| !policy.transactional);
-                let reply = match settlement.replies.reply {
-                    reply if !policy.transactional && !granted.is_queued => reply,
-                    _ => Reply::StoreUnavailable,
-                };
-                Replies { reply, original, is_shared: false }
+                // Nobody knows whether a transaction has committed. Any other response does not depend on the write.
+                if policy.transactional {
+                    Replies::private(Reply::StoreUnavailable)
+                } else {
+                    Replies { is_shared: false, ..settlement.replies }
+                }
             }
         }
     }
 
-    /// Sends a settlement to the store, and retries on errors for up to `record_retry_timeout`.
-    async fn write(&mut self, claim: &OpenClaim<'_>, settlement: &Settlement, is_first_try: bool) -> Written {
-        let (node, id, token) = (self.node, self.id, claim.token);
+    /// Sends an outcome to the store, and retries on errors. Returns `None` after `record_retry_timeout`.
+    async fn write(&mut self, granted: Granted, outcome: &Outcome) -> Option<WriteResult> {
+        let (node, id, token) = (self.node, self.id, granted.token);
         // An application may send its 2xx just before it commits, and ending the claim at once could
         // prevent that commit. Wait for half of the time limit, which leaves the rest for the write.
-        if is_first_try && settlement.outcome.event == MISSING_COMMIT {
+        if outcome.event == MISSING_COMMIT {
             let ended =
                 timeout(self.policy.timing.record_timeout / 2, transactional::wait_until_ended(node, id, token));
             if let Ok(found) = Box::pin(ended).await {
-                return Written::Outcome(WriteResult::Fenced(found.map(Box::new)));
+                return Some(WriteResult::Fenced(found.map(Box::new)));
             }
         }
-        if let Some(attempts) = settlement.requeue {
-            let delay = if attempts < claim.number {
-                backoff::after_unreachable()
-            } else {
-                backoff::after_attempt(attempts, settlement.sent.as_deref())
-            };
-            match Box::pin(node.writer.reschedule(claim, RetrySchedule { delay, attempts })).await {
-                Some(true) => return Written::Requeued,
-                // The write may have been applied, and recording a failure would then cancel the operation.
-                None => return Written::Unconfirmed,
-                // The claim was lost. Writing the outcome shows what happened to the record.
-                Some(false) => {}
-            }
-        }
-        node.writer.finish(id, token, &settlement.outcome).await.map_or(Written::Unconfirmed, Written::Outcome)
+        node.writer.finish(id, token, outcome).await
     }
 
     /// Answers the caller although the store has not confirmed the settlement, and keeps writing it.
-    async fn write_after_responding(&mut self, claim: &OpenClaim<'_>, settlement: &mut Settlement) -> Written {
+    async fn write_after_responding(&mut self, granted: Granted, settlement: &mut Settlement) -> Option<WriteResult> {
         if self.policy.transactional {
             tracing::warn!(operation = %self.id, "cannot confirm within record_timeout whether the attempt committed");
             settlement.replies = Replies::private(Reply::StoreUnavailable);
@@ -672,15 +573,10 @@ impl<'a> Leader<'a> {
         if matches!(settlement.replies.reply, Reply::Replayed { .. }) {
             settlement.replies = Replies::private(Reply::InProgress);
         }
-        settlement.sent = settlement.sent.take().filter(|_| settlement.requeue.is_some());
+        settlement.sent = None;
         let node = self.node;
         let _memory = node.writer.reserve_memory(&mut settlement.outcome);
-        self.write(claim, settlement, false).await
-    }
-
-    /// Queued operations never fail open, because a worker would execute them again.
-    fn may_fail_open(&self, call: &Call) -> bool {
-        self.policy.fail_open && !self.may_have_run && matches!(call.mode, ExecutionMode::Immediate)
+        node.writer.finish(self.id, granted.token, &settlement.outcome).await
     }
 
     /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that

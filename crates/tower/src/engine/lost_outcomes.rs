@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use oncekey_core::{Cause, Event, OwnerId, Record, State};
-use oncekey_store::{Filter, Outcome, RetrySchedule, StoreError, StoreHandle};
+use oncekey_store::{Filter, Outcome, StoreError, StoreHandle};
 use tokio::time::sleep;
 
 use super::flight::Flights;
@@ -62,10 +62,6 @@ impl LostOutcomes<'_> {
     async fn end(&self, record: &Record) -> Result<(), StoreError> {
         let id = record.identity.id();
         tracing::warn!(operation = %id, "ending a claim whose outcome the store has lost");
-        let schedule = RetrySchedule { delay: Duration::ZERO, attempts: record.attempts };
-        if record.is_safe_to_retry() && self.store.reschedule(id, record.token, schedule).await? {
-            return Ok(());
-        }
         let event = if record.is_safe_to_retry() { Event::Fail } else { Event::MarkUnknown(Cause::OwnerLost) };
         self.store.finish(id, record.token, Outcome { event, response: None }).await.map(drop)
     }

@@ -1,30 +1,24 @@
 //! The state and background tasks shared by all calls of a process.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
-use bytes::Bytes;
 use metrics::{Counter, counter, gauge};
-use oncekey_core::record::{Lifetimes, Origin};
-use oncekey_core::{Cause, Fingerprint, Identity, OperationId, OwnerId, Timestamp};
-use oncekey_store::{Claim, Clock, QueuedRequest, RecordSnapshot, StoreError, StoreHandle, SweepStats};
-use tokio::sync::{Notify, watch};
+use oncekey_core::{Cause, OperationId, Timestamp};
+use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, SweepStats};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
 
-use super::backlog::Backlog;
-use super::call::Call;
 use super::flight::Flights;
+use super::gauges;
 use super::lease::Lease;
 use super::lost_outcomes::LostOutcomes;
 use super::poller::Poller;
 use super::replay_cache::ReplayCache;
-use super::reply::Reply;
 use super::settings::Settings;
 use super::waiters::WaiterLimit;
 use super::writer::Writer;
-use super::{gauges, random};
 use crate::limiter::FairLimiter;
 use crate::shutdown::ShutdownSignal;
 
@@ -43,17 +37,10 @@ pub(super) struct Node {
     pub(super) poller: Poller,
     pub(super) inflight: FairLimiter,
     pub(super) counters: Counters,
-    pub(super) backlog: Backlog,
-    /// Notified when this node enqueues an operation.
-    pub(super) enqueued: Notify,
-    /// The maximum number of queued operations that this node runs at a time.
-    pub(super) workers: AtomicUsize,
     /// The sweep interval and batch size.
     sweep_config: watch::Sender<(Duration, u32)>,
     /// The tasks that shutdown waits for.
     pub(super) executions: TaskTracker,
-    /// Cancelled when shutdown begins, so that workers stop reserving operations.
-    pub(super) draining: ShutdownSignal,
     /// Cancelled when shutdown stops waiting for `executions`.
     pub(super) abort: ShutdownSignal,
     /// The tasks that run until `stop` is cancelled, at the end of the shutdown.
@@ -100,12 +87,8 @@ impl Node {
                 repeated_failures: counter!("oncekey_repeated_failures_total"),
                 response_differences: counter!("oncekey_response_differences_total"),
             },
-            backlog: Backlog::new(settings.max_queue_size),
-            enqueued: Notify::new(),
-            workers: AtomicUsize::new(0),
             sweep_config: watch::Sender::new((settings.sweep_interval, settings.sweep_batch_size)),
             executions: TaskTracker::new(),
-            draining: ShutdownSignal::default(),
             abort: ShutdownSignal::default(),
             background: TaskTracker::new(),
             stop: ShutdownSignal::default(),
@@ -125,7 +108,7 @@ impl Node {
         Ok(node)
     }
 
-    pub(super) fn spawn_background(&self, task: impl Future<Output = ()> + Send + 'static) {
+    fn spawn_background(&self, task: impl Future<Output = ()> + Send + 'static) {
         let stop = self.stop.clone();
         self.background.spawn(async move { stop.run_until_cancelled(task).await });
     }
@@ -142,47 +125,10 @@ impl Node {
         read.unwrap_or_else(|_| Err(StoreError::NotApplied("reading the record exceeded store_timeout".into())))
     }
 
-    /// Accepts a call whose operation another call has queued (protocol rule L2). That call may have failed
-    /// because its write was not replicated, so the store must confirm the record first.
-    pub(super) async fn accept_duplicate(&self, call: &Call) -> Reply {
-        let lifetimes = call.policy.timing.lifetimes(self.settings.lease);
-        let is_durable = self.confirm(&call.identity, &call.fingerprint, &call.origin, lifetimes).await;
-        if is_durable { Reply::Accepted { newly_queued: false } } else { Reply::StoreUnavailable }
-    }
-
-    /// Returns whether the store confirms that a record exists and, if it is unfinished, is durable.
-    pub(super) async fn confirm(
-        &self,
-        identity: &Identity,
-        fingerprint: &Fingerprint,
-        origin: &Origin,
-        lifetimes: Lifetimes,
-    ) -> bool {
-        let confirmation = self.store.claim(Claim {
-            identity: identity.clone(),
-            token: random::token(),
-            owner: OwnerId::UNASSIGNED,
-            fingerprint: fingerprint.clone(),
-            origin: origin.clone(),
-            lifetimes,
-            replaces: None,
-            cause: None,
-            must_exist: true,
-            transactional: false,
-            request: Some(QueuedRequest(Bytes::new())),
-        });
-        let is_confirmed = matches!(timeout(self.settings.store_timeout, confirmation).await, Ok(Ok(_)));
-        if !is_confirmed {
-            tracing::warn!(operation = %identity.id(), "cannot confirm that a queued operation is durable");
-        }
-        is_confirmed
-    }
-
     /// See [`super::Engine::reconfigure`].
     pub(super) fn reconfigure(&self, settings: &Settings) {
         self.inflight.resize(settings.max_inflight as u64);
         self.waiters.set_max(settings.max_waiters_total);
-        self.backlog.set_limit(settings.max_queue_size);
         self.cache.set_ttl(settings.replay_cache_ttl);
         let sweep_config = (settings.sweep_interval, settings.sweep_batch_size);
         self.sweep_config.send_if_modified(|current| std::mem::replace(current, sweep_config) != sweep_config);
@@ -251,7 +197,6 @@ impl Node {
     /// Waits up to `time_limit` for running operations, then stops the node. Returns how many were aborted.
     pub(super) async fn shutdown(&self, time_limit: Duration) -> usize {
         let store_timeout = self.settings.store_timeout;
-        self.draining.cancel();
         self.executions.close();
         let is_drained = timeout(time_limit, self.executions.wait()).await.is_ok();
         // Prevent new claims under a lease that is about to be released.

@@ -1,7 +1,7 @@
 //! Leads a call past the recorded redirects of its key (protocol rule E17).
 //!
 //! A key's records form a *chain*: each redirect is followed by the record of the request for its location.
-//! They are ordinary records, so claims, waiting and queues work as for any other. Every call starts at the
+//! They are ordinary records, so claims, waiting and polls work as for any other. Every call starts at the
 //! first record, and comes here only if it cannot execute there.
 //!
 //! The chain is found through its redirects, so they must not expire before the record that follows them.

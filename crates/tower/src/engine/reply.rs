@@ -19,11 +19,6 @@ pub enum Reply {
     },
     /// The operation is still running.
     InProgress,
-    /// The operation was accepted for background execution.
-    Accepted {
-        /// Whether this call enqueued it.
-        newly_queued: bool,
-    },
     /// The key was already used for a different request.
     KeyReused,
     /// The operation may have been executed.
@@ -35,7 +30,7 @@ pub enum Reply {
     NotExecuted,
     /// A transactional attempt ended without a response and can no longer commit. A retry executes.
     NotCommitted,
-    /// A limit on executions or waiters was reached, or the queue is full. Nothing was claimed.
+    /// A limit on executions or waiters was reached. Nothing was claimed.
     Overloaded,
     /// The store failed before anything was executed, or before a commit was confirmed.
     StoreUnavailable,

@@ -31,8 +31,6 @@ pub struct Settings {
     pub max_inflight: usize,
     /// The maximum number of waiters across all keys. Defaults to 10,000.
     pub max_waiters_total: usize,
-    /// The approximate limit for the total size of queued requests, in bytes. Defaults to 1 GiB.
-    pub max_queue_size: u64,
     /// Whether this process deletes expired records, and ends the expired claims of others. Defaults to true.
     pub sweeps: bool,
     /// The interval between sweeps. Defaults to 1 minute.
@@ -62,7 +60,6 @@ impl Default for Settings {
             unrecorded_bytes: 32 * 1024 * 1024,
             max_inflight: 4096,
             max_waiters_total: 10_000,
-            max_queue_size: 1024 * 1024 * 1024,
             sweeps: true,
             sweep_interval: Duration::from_mins(1),
             sweep_batch_size: 1000,

@@ -1,6 +1,6 @@
 //! Decides how an attempt ends: what is written to the record, and what the calls receive.
 //!
-//! Both functions are pure. They cover at-most-once, queued and transactional attempts.
+//! Both functions are pure. They cover at-most-once and transactional attempts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,8 +20,6 @@ pub(super) struct Granted {
     pub(super) number: u32,
     /// Why an earlier attempt may have taken effect.
     pub(super) earlier_cause: Option<Cause>,
-    /// Whether a worker took the operation from the queue.
-    pub(super) is_queued: bool,
     /// The time since the operation's first claim.
     pub(super) age: Duration,
 }
@@ -41,8 +39,6 @@ impl Granted {
 /// How an attempt ends, provided that the store accepts the write.
 pub(super) struct Settlement {
     pub(super) outcome: Outcome,
-    /// If set, the operation returns to the queue instead, with this many attempts counted.
-    pub(super) requeue: Option<u32>,
     pub(super) replies: Replies,
     /// The response that the upstream sent.
     pub(super) sent: Option<Arc<RecordedResponse>>,
@@ -67,9 +63,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
             // A success without a commit: the application may have written outside its transaction.
             _ if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
-            // By default a 401 or 403. Deleting the record frees the key. A queued operation keeps
-            // its record, because its client got only a 202 and must be able to poll.
-            (Released, _) if claim.is_queued => Event::Fail,
+            // By default a 401 or 403. Deleting the record frees the key.
             (Released, _) => Event::Release,
             // The transaction did not commit, so an error has no effect. gRPC sends its errors with a 200.
             (Unknown, _) | (_, 200..300 | 500..600) if is_transactional => Event::Fail,
@@ -96,23 +90,15 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         (Some(cause), _) => Event::Revert(cause),
     };
 
-    // A worker tries again after a failure. An attempt that was never sent is not counted (protocol rule
-    // L6). Only the client can renew its credentials (protocol rule L8).
-    let attempts = if was_sent { claim.number } else { claim.number - 1 };
     let is_released = responded.is_some_and(|responded| responded.class == Released);
-    let needs_client = is_released || responded.is_some_and(|sent| matches!(sent.response.status.as_u16(), 401 | 403));
-    let is_repeatable = event == Event::Fail || (is_transactional && shown == Event::Fail);
-    let has_attempts_left = (!was_sent || attempts < policy.max_attempts) && !claim.is_too_late(policy);
-    let requeue = (claim.is_queued && is_repeatable && has_attempts_left && !needs_client).then_some(attempts);
-
     let sent = responded.map(|responded| Arc::clone(&responded.response));
     let replies = match (event, &sent) {
         // The success is withheld, and only an operator can resolve the record (protocol rule X5).
         (Event::MarkUnknown(Cause::NotCommitted), _) => Replies::shared(Reply::Unknown { recoverable: false }),
         (Event::MarkUnknown(_) | Event::Revert(_), _) => {
-            // The worker deletes a queued request that is not recoverable, instead of sending it again.
-            let is_final = claim.is_queued && (is_released || is_transactional);
-            let reply = Reply::Unknown { recoverable: policy.can_recover(attempts, claim.age) && !is_final };
+            // An attempt that was never sent is not counted.
+            let attempts = if was_sent { claim.number } else { claim.number - 1 };
+            let reply = Reply::Unknown { recoverable: policy.can_recover(attempts, claim.age) };
             Replies { reply, original: responded.map(|_| Unknown), is_shared: true }
         }
         // A follower may have valid credentials although the leader got a 401, so it sends its own request.
@@ -131,7 +117,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         (_, None) => Replies::private(Reply::NotExecuted),
     };
     let response = sent.clone().filter(|_| matches!(event, Event::Complete | Event::Fail));
-    Settlement { outcome: Outcome { event, response }, requeue, replies, sent }
+    Settlement { outcome: Outcome { event, response }, replies, sent }
 }
 
 /// Corrects the replies after the store has rejected a settlement because the record had changed.
@@ -202,11 +188,8 @@ mod tests {
     #[derive(Clone, Copy, Debug, PartialEq)]
     enum Given {
         Transactional,
-        Queued,
         LastAttempt,
         PastRetryWindow,
-        /// The route's lists give the status this class, instead of its default.
-        ListedAs(ResponseClass),
         /// The body or the trailers report an error.
         ErrorInBody,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
@@ -230,20 +213,15 @@ mod tests {
             token: Token::from_bytes([1; 16]),
             number: if given.contains(&Given::LastAttempt) { policy.max_attempts } else { 1 + u32::from(is_takeover) },
             earlier_cause: is_takeover.then_some(Cause::OwnerLost),
-            is_queued: given.contains(&Given::Queued),
             age: if given.contains(&Given::PastRetryWindow) { policy.retry_window } else { Duration::ZERO },
         };
-        let listed_class = given.iter().find_map(|given| match given {
-            Given::ListedAs(class) => Some(*class),
-            _ => None,
-        });
         let result = match StatusCode::from_u16(status) {
             Err(_) if status == NOT_SENT => Err(Failure::NotSent(NotExecuted::because("refused"))),
             Err(_) => Err(Failure::Lost(Cause::Timeout, String::new())),
             Ok(status) => Ok(Classified {
                 response: RecordedResponse::new(status, &HeaderMap::new(), RecordedBody::NotStored, &policy.recording)
                     .into(),
-                class: listed_class.unwrap_or_else(|| policy.recording.classify(status, false)),
+                class: policy.recording.classify(status, false),
                 conclusive: status.is_success() && !given.contains(&Given::ErrorInBody),
             }),
         };
@@ -283,18 +261,6 @@ mod tests {
             (TIMEOUT, &[Takeover, LastAttempt], "MarkUnknown(Timeout); unknown; unknown"),
             (NOT_SENT, &[Takeover, LastAttempt], "Revert(OwnerLost); recoverable; recoverable"),
             (TIMEOUT, &[Takeover, PastRetryWindow], "MarkUnknown(Timeout); unknown; unknown"),
-            // A worker repeats only what is known to have had no effect.
-            (429, &[Queued], "requeue after 1"),
-            (429, &[Queued, PastRetryWindow], "requeue after 1"),
-            (429, &[Queued, LastAttempt], "Fail; original; failure"),
-            (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
-            (401, &[Queued], "Fail; original; start again"),
-            (401, &[Queued, ListedAs(ResponseClass::Failed)], "Fail; original; failure"),
-            (402, &[Queued, ListedAs(ResponseClass::Released)], "Fail; original; start again"),
-            (308, &[Queued], "Complete; original; replay"),
-            (401, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; unknown"),
-            (429, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
-            (TIMEOUT, &[Queued], "MarkUnknown(Timeout); unknown; unknown"),
             // A transaction that has not committed has had no effect.
             (201, &[Transactional], "MarkUnknown(NotCommitted); unknown; unknown"),
             (201, &[Transactional, Takeover], "MarkUnknown(NotCommitted); unknown; unknown"),
@@ -305,19 +271,11 @@ mod tests {
             (502, &[Transactional], "Fail; original; failure"),
             (TIMEOUT, &[Transactional], "Fail; NotCommitted; NotCommitted"),
             (TIMEOUT, &[Transactional, Takeover], "MarkUnknown(OwnerLost); recoverable; recoverable"),
-            (TIMEOUT, &[Transactional, Queued], "requeue after 1"),
-            (500, &[Transactional, Queued, Takeover], "requeue after 2"),
-            (NOT_SENT, &[Transactional, Queued, Takeover, PastRetryWindow], "Revert(OwnerLost); unknown; unknown"),
-            (500, &[Transactional, Queued, Takeover, LastAttempt], "MarkUnknown(OwnerLost); original; unknown"),
         ];
         for (status, given, expected) in table {
-            let (.., Settlement { outcome, requeue, replies, .. }) = attempt(*status, given);
+            let (.., Settlement { outcome, replies, .. }) = attempt(*status, given);
             assert_eq!(replies.original == Some(ResponseClass::Completed), outcome.event == Event::Complete);
-            let actual = match requeue {
-                Some(attempts) => format!("requeue after {attempts}"),
-                None => format!("{:?}; {}", outcome.event, describe(replies)),
-            };
-            assert_eq!(actual, *expected, "{status} {given:?}");
+            assert_eq!(format!("{:?}; {}", outcome.event, describe(replies)), *expected, "{status} {given:?}");
         }
     }
 

@@ -90,7 +90,6 @@ pub(super) fn on_claim(span: &Span, result: &Result<Claimed<'_>, ClaimError>) {
         Ok(Claimed::Granted(claim)) => set_outcome(span.record("oncekey.attempt", claim.number), "granted"),
         Ok(Claimed::Exists(_)) => set_outcome(span, "exists"),
         Err(ClaimError::Unavailable) => set_error(span, "unavailable"),
-        Err(ClaimError::Cancelled) => set_outcome(span, "cancelled"),
         Err(ClaimError::Expired) => set_error(span, "expired"),
         Err(ClaimError::Unreadable) => set_error(span, "unreadable"),
     }
@@ -101,7 +100,7 @@ pub(super) fn on_wait(span: &Span, reply: Option<&Reply>) {
     let outcome = match reply {
         None => "retry",
         Some(Reply::Replayed { .. }) => "replayed",
-        Some(Reply::InProgress | Reply::Accepted { .. }) => "in_progress",
+        Some(Reply::InProgress) => "in_progress",
         Some(Reply::KeyReused) => "key_reused",
         Some(_) => "not_replayed",
     };

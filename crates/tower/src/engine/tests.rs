@@ -16,7 +16,6 @@ const CALLS: u8 = 3;
 /// A route's settings, and the model of the system that serves it.
 struct Route {
     policy: Policy,
-    is_queued: bool,
     /// The number of faults and operator actions in one history.
     faults: u8,
     flaw: Option<Flaw>,
@@ -33,15 +32,12 @@ enum Flaw {
     IgnoreFence,
     ForgetCause,
     CommitWithoutToken,
-    AbandonEnqueue,
-    WorkerCreatesRecord,
 }
 
 /// The numbers identify a node, except in `Arrive` and `Commit`, where they are positions in a list.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Action {
     Call(usize),
-    Reserve(usize),
     Advance(usize),
     End(usize, Ending),
     RenewLease(usize),
@@ -70,17 +66,13 @@ impl Route {
         let mut policy = Policy::default();
         policy.on_unknown = on_unknown;
         policy.max_attempts = 2;
-        Self { policy, is_queued: false, faults: 2, flaw: None }
+        Self { policy, faults: 2, flaw: None }
     }
 
     fn transactional() -> Self {
         let mut route = Self::at_most_once(OnUnknown::Hold);
         route.policy.transactional = true;
         route
-    }
-
-    fn queued(self) -> Self {
-        Self { is_queued: true, ..self }
     }
 
     fn has(&self, flaw: Flaw) -> bool {
@@ -101,10 +93,7 @@ impl Model for Route {
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
         for (node, step) in world.steps.into_iter().enumerate() {
             match step {
-                Step::Idle => {
-                    actions.extend((world.calls < CALLS).then_some(Action::Call(node)));
-                    actions.extend(world.store.row.filter(|row| row.has_request).map(|_| Action::Reserve(node)));
-                }
+                Step::Idle => actions.extend((world.calls < CALLS).then_some(Action::Call(node))),
                 Step::Claim(_) | Step::Record(..) => {
                     actions.push(Action::Advance(node));
                     actions.extend([false, true].map(|gives_up| Action::LoseWrite { node, gives_up }));
@@ -134,10 +123,6 @@ impl Model for Route {
             Action::Call(node) => {
                 world.calls += 1;
                 world.steps[node] = Step::Claim(Intent::default());
-            }
-            Action::Reserve(node) => {
-                let (found, reserved) = (world.store.read()?, world.store.row?.token);
-                world.steps[node] = world.on_existing(self, &found, Some(reserved), false);
             }
             Action::Advance(node) => world.advance(self, node),
             Action::End(node, ending) => world.end(self, node, ending)?,
@@ -187,21 +172,6 @@ impl Model for Route {
                 successes.all(|sent| is_effect(sent.body)) && (world.effects.is_empty() || is_recorded)
             }));
         }
-        if self.is_queued {
-            properties.extend([
-                Property::always("accepted_operation_is_never_lost", |_, world: &World| {
-                    let is_kept = world.store.row.is_some_and(|row| match row.state {
-                        State::Processing | State::Unknown => row.has_request,
-                        State::Completed | State::Failed => row.attempts > 0,
-                    });
-                    !world.is_accepted || is_kept
-                }),
-                Property::always("cancelled_operation_never_runs", |_, world: &World| {
-                    !world.is_cancelled || world.effects.is_empty()
-                }),
-                Property::sometimes("operation is cancelled", |_, world: &World| world.is_cancelled),
-            ]);
-        }
         properties
     }
 }
@@ -230,21 +200,6 @@ fn model_check_transactional() {
 }
 
 #[test]
-fn model_check_queued() {
-    check(Route::at_most_once(OnUnknown::Hold).queued());
-}
-
-#[test]
-fn model_check_queued_retry() {
-    check(Route::at_most_once(OnUnknown::Retry).queued());
-}
-
-#[test]
-fn model_check_queued_transactional() {
-    check(Route::transactional().queued());
-}
-
-#[test]
 fn model_check_finds_each_flaw() {
     let hold = || Route::at_most_once(OnUnknown::Hold);
     let retry = || Route::at_most_once(OnUnknown::Retry);
@@ -256,8 +211,6 @@ fn model_check_finds_each_flaw() {
         (retry(), Flaw::IgnoreFence, "replays_are_equal"),
         (retry(), Flaw::ForgetCause, "effect_is_never_forgotten"),
         (Route::transactional(), Flaw::CommitWithoutToken, "effect_commits_with_response"),
-        (hold().queued(), Flaw::AbandonEnqueue, "accepted_operation_is_never_lost"),
-        (hold().queued(), Flaw::WorkerCreatesRecord, "cancelled_operation_never_runs"),
     ];
     for (route, flaw, invariant) in controls {
         let checker = Route { flaw: Some(flaw), faults: 2, ..route }.checker();

@@ -9,17 +9,13 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use oncekey_core::{Event, OperationId, State, Timestamp, Token};
-use oncekey_store::{
-    Claim, ClaimResult, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle, WriteResult,
-};
+use oncekey_core::{Event, OperationId, Timestamp, Token};
+use oncekey_store::{Claim, ClaimResult, Outcome, RecordSnapshot, StoreError, StoreHandle, WriteResult};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::TaskTracker;
 
-use super::decide::is_running;
-use super::late_claims::{Cleanup, LateClaim, LateClaims, requeue};
+use super::late_claims::{LateClaim, LateClaims};
 use super::settings::Settings;
 use crate::future::with_deadline;
 
@@ -59,8 +55,6 @@ pub(super) enum ClaimError {
     Expired,
     /// The record exists but cannot be read.
     Unreadable,
-    /// The queued operation was purged after a worker reserved it.
-    Cancelled,
 }
 
 impl Writer {
@@ -78,27 +72,17 @@ impl Writer {
     }
 
     /// Requests a claim until the store responds or `store_timeout` elapses. If the claim may have been
-    /// written but is not returned, `cleanup` ends it. That includes dropping this future. A worker passes
-    /// `restore` for [`requeue`].
+    /// written but is not returned, the event `cleanup` ends it. That includes dropping this future.
     ///
     /// If an acknowledgement is lost, the claim is sent again with the same token, so the store
     /// recognizes it if the first write succeeded.
-    ///
-    /// An enqueue is written only once, because a second copy could arrive after a purge and undo it
-    /// (protocol rule L7). Its retries only ask whether the first write has arrived.
-    pub(super) async fn claim(
-        &self,
-        mut claim: Box<Claim>,
-        cleanup: Option<Cleanup>,
-        restore: Option<Arc<Claim>>,
-    ) -> Result<Claimed<'_>, ClaimError> {
+    pub(super) async fn claim(&self, claim: Box<Claim>, cleanup: Event) -> Result<Claimed<'_>, ClaimError> {
         let (id, token) = (claim.identity.id(), claim.token);
         let deadline = Instant::now() + self.store_timeout;
-        let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup, restore, may_arrive_late: false };
+        let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup: Some(cleanup), may_arrive_late: false };
         // After one ambiguous failure, a later error does not prove that the claim was not applied.
         let mut is_ambiguous = false;
         let error = loop {
-            let is_confirming = is_ambiguous && claim.request.is_some();
             // The future owns its arguments, so that it can finish in the background after a timeout.
             let (store, copy) = (self.store.clone(), Claim::clone(&claim));
             let mut pending = Box::pin(async move { store.claim(copy).await });
@@ -110,38 +94,21 @@ impl Writer {
             };
             match result {
                 Ok(ClaimResult::Granted { attempt, .. }) => {
-                    // A worker's claim cannot create a record, so a late copy of it is harmless.
-                    (open.number, open.may_arrive_late) = (attempt, is_ambiguous && !claim.must_exist);
+                    (open.number, open.may_arrive_late) = (attempt, is_ambiguous);
                     return Ok(Claimed::Granted(open));
                 }
                 // The record has this claim's token but was not granted, so the claim expired during the
                 // call. Nothing was executed. The cleanup records that, so that a retry can execute.
                 Ok(ClaimResult::Exists(found)) if found.record.token == token => return Err(ClaimError::Expired),
-                // The unacknowledged enqueue has not appeared in the store but may still arrive, so keep
-                // asking. If the call were accepted now and the operation then purged, the delayed write
-                // would queue it again. A running or completed record is returned as usual.
-                Ok(ClaimResult::Exists(found)) if is_confirming && !is_running_or_completed(&found) => {}
-                Err(error) if is_confirming && error.is_record_missing() => {}
                 Ok(ClaimResult::Exists(found)) => {
                     if let Some(cleanup) = open.cleanup.take().filter(|_| is_ambiguous) {
-                        self.late_claims.watch(LateClaim::abandoned(id, token, cleanup, open.restore.take()));
+                        self.late_claims.watch(LateClaim::abandoned(id, token, cleanup));
                     }
                     return Ok(Claimed::Exists(found));
                 }
                 Err(StoreError::MayHaveBeenApplied(error)) => {
                     tracing::warn!(operation = %id, %error, "claim acknowledgement lost; retrying");
                     is_ambiguous = true;
-                    if let Some(request) = &mut claim.request {
-                        // With these fields, the store can neither insert nor replace a record, so the
-                        // request need not be sent again.
-                        *request = QueuedRequest(Bytes::new());
-                        (claim.must_exist, claim.replaces) = (true, None);
-                    }
-                }
-                Err(error) if error.is_record_missing() => {
-                    tracing::info!(operation = %id, "queued operation was cancelled");
-                    open.cleanup = None;
-                    return Err(ClaimError::Cancelled);
                 }
                 Err(StoreError::Corrupt(error)) => {
                     tracing::error!(operation = %id, %error, "cannot read record");
@@ -169,17 +136,6 @@ impl Writer {
         retry(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await
     }
 
-    /// Requeues an operation, retrying on errors. Returns `Some(false)` if the claim was lost, and
-    /// `None` if the store did not confirm the write. The node then keeps trying in the background.
-    pub(super) async fn reschedule(&self, claim: &OpenClaim<'_>, schedule: RetrySchedule) -> Option<bool> {
-        let (id, token, restore) = (claim.id, claim.token, claim.restore.as_deref());
-        let rescheduled = retry(id, self.retry_for, || requeue(&self.store, id, token, schedule, restore)).await;
-        if rescheduled.is_none() {
-            self.late_claims.watch(LateClaim::abandoned(id, token, Cleanup::Requeue(schedule), claim.restore.clone()));
-        }
-        rescheduled
-    }
-
     /// Reserves memory for an outcome that is still unrecorded after its response was sent. Over
     /// the limit, the body is dropped. That is safe, because a retry gets `response-not-stored` and
     /// does not execute.
@@ -195,11 +151,6 @@ impl Writer {
     }
 }
 
-fn is_running_or_completed(found: &RecordSnapshot) -> bool {
-    let is_unexpired = found.record.times.expires.is_some_and(|expires| expires > found.now);
-    is_running(found) || (found.record.state == State::Completed && is_unexpired)
-}
-
 /// A claim that the store may hold. Dropping it without [`close`](Self::close) abandons it.
 pub(super) struct OpenClaim<'a> {
     writer: &'a Writer,
@@ -207,15 +158,16 @@ pub(super) struct OpenClaim<'a> {
     pub(super) token: Token,
     /// The attempt number, or zero until the claim is granted.
     pub(super) number: u32,
-    cleanup: Option<Cleanup>,
-    restore: Option<Arc<Claim>>,
+    /// The event that ends the claim if it is abandoned: `Fail` or `Revert` if nothing was executed, or `MarkUnknown`
+    /// if the execution was lost.
+    cleanup: Option<Event>,
     /// Whether an unacknowledged copy of the claim may still reach the store.
     may_arrive_late: bool,
 }
 
 impl OpenClaim<'_> {
     /// Changes how the claim ends if it is abandoned.
-    pub(super) fn set_cleanup(&mut self, cleanup: Cleanup) {
+    pub(super) fn set_cleanup(&mut self, cleanup: Event) {
         self.cleanup = Some(cleanup);
     }
 
@@ -237,17 +189,17 @@ impl OpenClaim<'_> {
         let Some(cleanup) = self.cleanup.take() else { return };
         let Self { writer, id, token, .. } = *self;
         if self.number == 0 {
-            writer.late_claims.watch(LateClaim::abandoned(id, token, cleanup, self.restore.clone()));
+            writer.late_claims.watch(LateClaim::abandoned(id, token, cleanup));
         }
         let Ok(permit) = Arc::clone(&writer.cleanup_tasks).try_acquire_owned() else {
             tracing::warn!(operation = %id, "too many abandoned claims to release; leaving this one to expire");
             return;
         };
-        let (store, retry_for, restore) = (writer.store.clone(), writer.retry_for, self.restore.take());
+        let (store, retry_for) = (writer.store.clone(), writer.retry_for);
         writer.cleanups.spawn(async move {
             let _permit = permit;
             let _ = timeout(retry_for, pending).await;
-            retry(id, retry_for, || cleanup.apply(&store, id, token, restore.as_deref())).await;
+            retry(id, retry_for, || store.finish(id, token, Outcome { event: cleanup, response: None })).await;
         });
     }
 }

@@ -1,7 +1,7 @@
 //! CORS headers for responses that the inner service did not produce for this request (protocol rule P5).
 //!
 //! These are replays and *generated* responses, which oncekey creates itself, such as errors and the
-//! status of a queued operation.
+//! status of an operation.
 
 use std::str::FromStr;
 use std::sync::Arc;

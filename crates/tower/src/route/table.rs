@@ -22,7 +22,7 @@ pub enum RouteError {
     #[error("route {0}: this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
     SqlCompletionUnsupported(String),
     /// A webhook or JSON-RPC route could respond with 202, after which the client would never retry.
-    #[error("route {0}: the `{1}` profile cannot queue requests or use 202 as its in-progress status")]
+    #[error("route {0}: the `{1}` profile cannot use 202 as its in-progress status")]
     EarlyAcknowledgement(String, &'static str),
     /// A scope source follows one that always decides first.
     #[error("route {0}: {1}")]
@@ -177,11 +177,6 @@ impl Routes {
         let others = self.methods.iter().map(|(method, _)| method);
         let matches = std::iter::once(method).chain(others).filter_map(|method| self.find(method, &[path]));
         matches.map(|index| self.get(index)).min_by_key(|route| route.path.is_none())
-    }
-
-    /// Returns the index of the route with this method and [name](Route::name).
-    pub(crate) fn find_by_name(&self, method: &Method, name: &str) -> Option<usize> {
-        self.iter().position(|route| route.name() == name && route.methods.contains(method))
     }
 
     /// Returns the route at an index from [`Routes::find`].

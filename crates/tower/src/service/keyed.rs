@@ -10,29 +10,23 @@ use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, Identity, Key, OperationId, RecordedResponse, Scope};
-use oncekey_store::ReservedOperation;
+use oncekey_core::{Identity, Key, OperationId, RecordedResponse, Scope};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tower::ServiceExt;
 
 use crate::body::budget::SMALL_BODY_LIMIT;
-use crate::body::buffer::{self, BodyLimits, BufferedBody};
+use crate::body::buffer::{self, BodyLimits};
 use crate::body::{InnerBody, RequestBody, ResponseBody, trailers};
-use crate::engine::{Attempt, Call, CallResult, ExecutionMode, Failure, Reply};
+use crate::engine::{Attempt, Call, CallResult, Failure, Reply};
 use crate::limiter::ScopeId;
 use crate::request::auth::{Rejection, denied_response};
 use crate::request::key::{extract_scope, read_body_key};
-use crate::request::queue::{decode_request, encode_request, preference};
-use crate::request::uri::{find_route, outer_uri};
+use crate::request::uri::outer_uri;
 use crate::request::{BufferedRequest, jsonrpc, webhook};
-use crate::response::{
-    OPERATION_ID, REQUEST_DIGEST, RESPOND_ASYNC, SentKey, UNGUARDED, accepted_response, grpc, problem_response,
-    replay_response,
-};
-use crate::route::AsyncMode;
+use crate::response::{OPERATION_ID, REQUEST_DIGEST, SentKey, UNGUARDED, grpc, problem_response, replay_response};
 use crate::service::execute::Executor;
-use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
+use crate::service::{InnerService, MatchedRoute, pass_through};
 use crate::telemetry::metrics::OutcomeLabel;
 use crate::telemetry::spans::{ReplaySpan, RequestSpan};
 
@@ -200,28 +194,20 @@ impl KeyedExchange {
         };
         self.span.record_operation(id);
 
-        // gRPC has no equivalent of 202, so its calls are never queued.
-        let can_enqueue = self.route.is_async() && !self.is_grpc;
-        let prefers_async = can_enqueue && preference(&request.head.headers, RESPOND_ASYNC).is_some();
-        let mode = if prefers_async || (can_enqueue && self.route.async_mode == AsyncMode::Always) {
-            let mut head = request::Parts::clone(&request.head);
-            (self.route.layer.before_enqueue)(&mut head);
-            ExecutionMode::Enqueue(encode_request(&head, &request.body.bytes))
-        } else {
-            ExecutionMode::Immediate
-        };
         let is_nested = outer_uri(&request.head).is_some();
         let announce_trailers = trailers::needs_announcement(&request.head);
-        let call = new_call(
-            self.route.clone(),
-            inner,
+        let (origin, timers) = (request.origin(&self.route), self.route.metrics().timers());
+        let path = Arc::clone(&origin.path);
+        let handler = Box::new(Executor {
+            service: Mutex::new(inner),
+            route: self.route.clone(),
+            identity: identity.clone(),
             request,
-            identity.clone(),
-            fingerprint,
-            mode,
-            self.request_digest.clone(),
-        );
-        let (path, timers) = (Arc::clone(&call.origin.path), Arc::clone(&call.timers));
+            request_digest: self.request_digest.clone(),
+        });
+        let policy = Arc::clone(&self.route.policy);
+        let call =
+            Call { identity: identity.clone(), fingerprint, origin, policy, handler, timers: Arc::clone(&timers) };
 
         // If the client disconnects while the engine runs, the request is counted with this label.
         self.outcome = OutcomeLabel::InProgress;
@@ -234,13 +220,12 @@ impl KeyedExchange {
         if matches!(result, CallResult::Reply(Reply::KeyReused)) {
             layer.observers.record_key_reuse(identity.scope());
         }
-        let accepted =
-            || accepted_response(&self.route, layer.status_url(is_nested.then_some(&path), id), id, prefers_async);
-        let (outcome, mut response) = self.respond(result, identity.scope(), id, accepted);
+        let (outcome, mut response) = self.respond(result, identity.scope(), id);
+        self.outcome = outcome;
         if matches!(outcome, OutcomeLabel::InProgress) && self.route.has_polls() && !self.is_grpc {
             response.headers_mut().insert(LOCATION, layer.status_url(is_nested.then_some(&path), id));
+            self.outcome = OutcomeLabel::Accepted;
         }
-        self.outcome = outcome;
         self.route.metrics().record_overhead(started.elapsed(), &timers);
         if announce_trailers {
             trailers::announce(&mut response);
@@ -250,13 +235,7 @@ impl KeyedExchange {
 
     /// Converts the engine's result to a response. The operation ID is included even after a store
     /// error, because it is derived from the key and a record may exist.
-    fn respond(
-        &self,
-        result: CallResult,
-        scope: &Scope,
-        id: OperationId,
-        accepted: impl Fn() -> Response<ResponseBody>,
-    ) -> (OutcomeLabel, Response<ResponseBody>) {
+    fn respond(&self, result: CallResult, scope: &Scope, id: OperationId) -> (OutcomeLabel, Response<ResponseBody>) {
         let reply = match result {
             CallResult::Reply(reply) => reply,
             CallResult::FailedOpen(result) => return (OutcomeLabel::FailOpen, self.fail_open_response(result)),
@@ -275,8 +254,6 @@ impl KeyedExchange {
                 let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
                 return self.replay(&response, retryable, scope, id, outcome);
             }
-            Reply::Accepted { newly_queued: true } => return (OutcomeLabel::Accepted, accepted()),
-            Reply::Accepted { newly_queued: false } => return (OutcomeLabel::InProgress, accepted()),
             Reply::InProgress => (OutcomeLabel::InProgress, Problem::new(Code::InProgress)),
             Reply::KeyReused => (OutcomeLabel::KeyReused, Problem::new(Code::KeyReused)),
             Reply::Unknown { recoverable: true } => (OutcomeLabel::Unknown, Problem::recoverable_unknown()),
@@ -367,48 +344,4 @@ impl KeyedExchange {
             problem_response(problem, options, Some(retry_after))
         }
     }
-}
-
-fn new_call(
-    route: MatchedRoute,
-    inner: impl InnerService,
-    request: BufferedRequest,
-    identity: Identity,
-    fingerprint: Fingerprint,
-    mode: ExecutionMode,
-    request_digest: Option<Arc<str>>,
-) -> Call {
-    let (origin, policy, timers) = (request.origin(&route), Arc::clone(&route.policy), route.metrics().timers());
-    let handler =
-        Box::new(Executor { service: Mutex::new(inner), route, identity: identity.clone(), request, request_digest });
-    Call { identity, fingerprint, origin, policy, mode, handler, timers }
-}
-
-/// Rebuilds the engine call for a queued request.
-pub(crate) fn rebuild_call(
-    layer: Arc<LayerState>,
-    inner: impl InnerService,
-    reserved: &ReservedOperation,
-) -> Result<Call, String> {
-    let record = &reserved.snapshot.record;
-    let (head, bytes) = decode_request(&reserved.request).ok_or("the queued request has an unsupported format")?;
-    // Under a nested router, the route may have matched a path built from the router's prefix. The
-    // queue does not store that prefix, so matching again could miss the route. For such a request,
-    // first look for the route that is named in the record.
-    let index = outer_uri(&head)
-        .and_then(|_| layer.routes.find_by_name(&head.method, &record.origin.route))
-        .or_else(|| find_route(&layer.routes, &head))
-        .ok_or("the queued request no longer matches a route")?;
-    let request =
-        BufferedRequest { head: Box::new(head), body: BufferedBody { bytes, permit: None }, decode_permit: None };
-    let route = MatchedRoute { layer, index };
-    Ok(new_call(
-        route,
-        inner,
-        request,
-        record.identity.clone(),
-        record.fingerprint.clone(),
-        ExecutionMode::Immediate,
-        None,
-    ))
 }

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use crate::body::ResponseBody;
 use crate::request::auth::{Rejection, denied_response};
 use crate::request::key::scope_at_path;
-use crate::request::queue::preference;
+use crate::request::prefer::preference;
 use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
 use crate::response::{
@@ -121,11 +121,6 @@ impl LayerState {
         };
         let route = self.routes.iter().find(|route| was_created_on(route, &snapshot)).unwrap_or(default_route);
         let state = self.effective_state(&snapshot);
-        // Like a 202, "processing" tells the client that it need not send its request again.
-        if is_in_progress(state) && !self.engine.is_durable(&snapshot.record).await {
-            let problem = Problem::new(Code::StoreUnavailable);
-            return problem_response(&problem, &route.response_options, Some(route.policy.timing.retry_after));
-        }
         let mut response = match (state, query.wants_response) {
             (EffectiveState::Absent, _) => return not_found(route),
             (_, true) => self.recorded_response(&snapshot, state, route, &head),
@@ -194,14 +189,9 @@ impl LayerState {
     ) -> Result<Option<State>, StoreError> {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
         let visible = self.poll_record(id, None, None, |snapshot| self.is_visible(snapshot, &caller_scopes)).await?;
-        if let Some(queued) = visible.as_ref().filter(|snapshot| snapshot.record.is_queued())
-            && !self.engine.is_durable(&queued.record).await
-        {
-            return Err(StoreError::NotApplied("cannot confirm that the queued operation is durable".into()));
-        }
         Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
             EffectiveState::Absent => None,
-            EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
+            EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
             EffectiveState::Completed => Some(State::Completed),
             EffectiveState::Failed => Some(State::Failed),
             EffectiveState::Unknown => Some(State::Unknown),
@@ -277,9 +267,7 @@ impl LayerState {
         // `response-not-stored` would present a failure as final, although a retry executes again.
         let recorded = snapshot.response.as_ref().filter(|sent| !has_failed || sent.body != RecordedBody::NotStored);
         let problem = match (state, recorded) {
-            (EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned, _) => {
-                Problem::new(Code::InProgress)
-            }
+            (EffectiveState::Processing | EffectiveState::Abandoned, _) => Problem::new(Code::InProgress),
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
             (EffectiveState::Failed, None) => Problem::with_detail(
@@ -365,7 +353,7 @@ struct OperationStatus {
     operation_id: String,
     status: &'static str,
     created_at: String,
-    started_at: Option<String>,
+    started_at: String,
     completed_at: Option<String>,
     response_status: Option<u16>,
 }
@@ -384,7 +372,7 @@ fn status_response(
         operation_id: record.identity.id().to_string(),
         status: status_label(state),
         created_at: times.created.to_string(),
-        started_at: (state != EffectiveState::Queued).then(|| times.started.to_string()),
+        started_at: times.started.to_string(),
         completed_at: ended.map(|ended| ended.to_string()),
         response_status: record.response_status.filter(|_| !in_progress),
     };
@@ -415,12 +403,12 @@ fn status_response(
 }
 
 const fn is_in_progress(state: EffectiveState) -> bool {
-    matches!(state, EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned)
+    matches!(state, EffectiveState::Processing | EffectiveState::Abandoned)
 }
 
 const fn status_label(state: EffectiveState) -> &'static str {
     match state {
-        EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => "processing",
+        EffectiveState::Processing | EffectiveState::Abandoned => "processing",
         EffectiveState::Completed => "completed",
         EffectiveState::Failed => "failed",
         EffectiveState::Unknown | EffectiveState::Absent => "unknown",
@@ -429,7 +417,7 @@ const fn status_label(state: EffectiveState) -> &'static str {
 
 /// The tag changes whenever the reported status does.
 fn etag(snapshot: &RecordSnapshot, state: EffectiveState) -> String {
-    let started = if state == EffectiveState::Queued { 0 } else { snapshot.record.times.started.as_micros() };
+    let started = snapshot.record.times.started.as_micros();
     let ended = snapshot.record.times.ended.map_or(0, oncekey_core::Timestamp::as_micros);
     format!("\"{}-{started:x}-{ended:x}\"", status_label(state))
 }

@@ -24,9 +24,10 @@ pub(crate) enum OutcomeLabel {
     Waited,
     /// The key was already used for a different request.
     KeyReused,
-    /// The request was queued, or the handler responded before finishing.
+    /// The client received an in-progress response with a `Location` to poll. That is normal on its route, so it must
+    /// not raise the alert for `InProgress`.
     Accepted,
-    /// The client received an in-progress response, or disconnected before the response was ready.
+    /// The client received another in-progress response, or disconnected before the response was ready.
     InProgress,
     /// The operation may or may not have taken effect.
     Unknown,

@@ -20,7 +20,6 @@ mod logs;
 mod mismatch;
 mod nodes;
 mod one_execution;
-mod queue;
 mod release;
 mod replay;
 mod retry_policy;

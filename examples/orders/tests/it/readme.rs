@@ -4,7 +4,7 @@ use oncekey_testkit::{Client, TestRequest};
 use oncekey_verify::{Status, Verifier};
 use tokio::task::JoinSet;
 
-use crate::database::{Backend, Counts, SHORT_LEASE, TestDatabase, test_all_backends};
+use crate::database::{Backend, Counts, TestDatabase, test_all_backends};
 use crate::{TEA_ORDER, order, order_id, send_until_final};
 
 test_all_backends! {
@@ -12,7 +12,6 @@ test_all_backends! {
     validation_error_is_replayed
     concurrent_duplicates_place_one_order
     duplicates_across_processes_place_one_order
-    queued_order_survives_kill
     example_passes_verify
 }
 
@@ -60,37 +59,6 @@ async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
     assert_eq!(database.committed_counts().await, Counts { orders: 2, records: 2 });
     process.terminate().unwrap();
     assert!(process.wait_for_exit(oncekey_testkit::TEST_TIMEOUT).await.unwrap().success());
-}
-
-async fn queued_order_survives_kill(backend: Backend) {
-    let database = TestDatabase::new(backend).await;
-    // The fault keeps this process from placing the order. Without the `fault-points` feature, the
-    // test relies on the order's two-second delay.
-    let (mut process, address) = database.start_with(&[SHORT_LEASE, ("ONCEKEYTEST_FAULT", "before_send@1=hang")]).await;
-    let client = Client::new(address);
-    let order =
-        TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA_ORDER.replace("tea", "made-to-order"));
-    let order = order.header("prefer", "respond-async");
-    let accepted = client.call(&order).await.unwrap();
-    assert_eq!(accepted.status, 202);
-    assert_eq!(accepted.json()["status"], "processing");
-    let path = format!("/orders/{}", accepted.json()["operation_id"].as_str().unwrap());
-    let lookup = TestRequest::get(&path).scope("acc-1");
-    assert_eq!(client.call(&lookup).await.unwrap().json()["status"], "processing");
-    assert_eq!(client.call(&TestRequest::get(&path).scope("acc-2")).await.unwrap().status, 404);
-    assert_eq!(client.call(&order).await.unwrap().json(), accepted.json(), "a retry gets the same operation ID");
-
-    process.kill9().await.unwrap();
-    let (_process, address) = database.start().await;
-    let client = Client::new(address);
-    let long_poll = TestRequest::get(accepted.header("location").unwrap()).scope("acc-1").header("prefer", "wait=60");
-    assert_eq!(client.call(&long_poll).await.unwrap().json()["status"], "completed");
-    let placed = client.call(&lookup).await.unwrap().json();
-    let last = client.call(&order).await.unwrap();
-    assert_eq!(last.status, 201);
-    assert!(last.is_replay());
-    assert_eq!(last.json(), placed);
-    assert_eq!(database.committed_counts().await, Counts { orders: 1, records: 1 });
 }
 
 async fn validation_error_is_replayed(backend: Backend) {

@@ -15,11 +15,10 @@ BEGIN
     SET state = 'unknown', cause = 'owner lost', completed_at = deadline,
         expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
     WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
-        WHERE state = 'processing' AND owner IS NOT NULL AND deadline <= started AND scope_source = 'sql'
+        WHERE state = 'processing' AND expires_at IS NULL AND deadline <= started AND scope_source = 'sql'
         ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
     expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
-    DELETE FROM oncekey.idempotency_queue WHERE id = ANY (expired);
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
     RETURN cardinality(expired) + oncekey._sweep_steps(batch_size - cardinality(expired), started);
 END
@@ -51,7 +50,7 @@ BEGIN
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
-    WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
+    WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.namespace = namespace AND k.scope_source = 'sql';
     -- `IS TRUE` keeps the planner on the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k

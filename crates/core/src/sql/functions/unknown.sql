@@ -45,13 +45,13 @@ BEGIN
         SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
             k.deadline + k.unknown_ttl_micros * interval '1 microsecond', NULL, NULL, false
         FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.deadline <= checked AND k.claim_no >= first_no
+        WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.deadline <= checked AND k.claim_no >= first_no
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
     ) UNION ALL (
         SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, 'recorded ' || k.response_status,
             k.claim_no, k.expires_at, k.response_status, k.completed_at, k.transactional
         FROM oncekey.idempotency_keys AS k
-        WHERE include_errors AND (k.state <> 'processing' OR k.owner IS NULL) AND k.claim_no >= first_no
+        WHERE include_errors AND k.state <> 'processing' AND k.claim_no >= first_no
             AND (k.response_status >= 500 AND k.namespace = namespace AND k.scope_source = 'sql'
                 AND oncekey._state(k, checked) = 'completed') IS TRUE
         ORDER BY k.claim_no LIMIT max_rows
@@ -148,7 +148,7 @@ BEGIN
     END IF;
     -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
     due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.reported IS NULL
+        WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.reported IS NULL
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
         ORDER BY k.deadline LIMIT batch_size FOR UPDATE SKIP LOCKED);
     due := due || ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k

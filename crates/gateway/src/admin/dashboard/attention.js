@@ -115,7 +115,7 @@ function* recordAlerts(records) {
       "Check whether each operation took effect, then resolve its record.", show("unknown", { state: "unknown" }));
   }
   if (records.stuck.records.length > 0) {
-    yield warning(count(records.stuck, "stuck operation"), "Running or queued for more than 10 minutes.",
+    yield warning(count(records.stuck, "stuck operation"), "Running for more than 10 minutes.",
       show("stuck", { state: "processing", older_than: STUCK_AFTER }));
   }
 }

@@ -15,7 +15,7 @@ const EFFECTS = {
   completed: "Retries will receive this response. The operation will not execute again.",
   failed: "The next retry will execute the operation. If it already took effect, it will take effect twice. "
     + "If you have refunded its payment, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order.",
-  purge: "Queued operations are cancelled and never run. Running operations are not purged. "
+  purge: "Running operations are not purged. "
     + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
 };
 
@@ -64,10 +64,9 @@ export function openBulkDialog(searchValues, onChanged) {
     const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";
     const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, BULK_TIMEOUT_MS);
     if (dryRun) {
-      const { matched, queued, skipped, has_more: hasMore } = await sendBatch();
-      const cancelled = queued ? `, including ${formatCount(queued, "queued operation")} to cancel` : "";
+      const { matched, skipped, has_more: hasMore } = await sendBatch();
       const running = skipped ? ` ${formatCount(skipped, "running operation")} would be skipped.` : "";
-      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}${cancelled}.${running} Nothing was changed.`;
+      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}.${running} Nothing was changed.`;
     }
     const message = await runBatches(sendBatch, progress);
     onChanged();

@@ -105,9 +105,9 @@ function formatBody(response) {
 }
 
 function actionBar(record, onChanged) {
-  const { state, started_at, history } = record;
-  // A running operation cannot be changed. A queued one has no start time and can be purged.
-  if (state === "processing" && started_at !== null) return "";
+  const { state, history } = record;
+  // A running operation cannot be changed.
+  if (state === "processing") return "";
   const isResolved = history.findLast(({ at }) => at)?.event === "resolved";
   const isDoubtful = state === "unknown" || isRecordedError(record);
   const resolve = () => openResolveDialog(record, onChanged);

@@ -39,7 +39,7 @@ export function summaryRow(record) {
     element("td", [result, deadline]),
     element("td", clipped(record.scope)),
     element("td", clipped(record.key), { class: "code" }),
-    element("td", record.started_at ? relativeTime(record.started_at) : "queued"),
+    element("td", relativeTime(record.started_at)),
   ]);
 }
 

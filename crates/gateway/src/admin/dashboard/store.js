@@ -32,7 +32,6 @@ export function renderStore(metrics, hasProxy) {
   setHeadline("records", formatNumber(store?.records), growth("records", formatNumber));
   setHeadline("bytes", formatBytes(store?.bytes), growth("bytes", formatBytes));
   setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), hasProxy ? `${formatNumber(deleted)} deleted by this gateway` : "");
-  byId("store-backlog").textContent = store?.queue_length ? `${formatCount(store.queue_length, "asynchronous operation")} queued or running.` : "";
 }
 
 function setHeadline(name, value, note) {

@@ -102,8 +102,6 @@ pub(crate) struct StoreGauges {
     pub(crate) bytes: f64,
     /// Time since the oldest unswept record expired.
     pub(crate) sweep_lag_seconds: f64,
-    /// Asynchronous operations that are queued or executing.
-    pub(crate) queue_length: f64,
 }
 
 /// The current state of this node.
@@ -168,7 +166,6 @@ impl Reading {
                 "oncekey_waiters" => reading.gauges.waiters = value,
                 "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
-                "oncekey_queue_length" => store.queue_length = value,
                 "oncekey_records" => {
                     store.records += value;
                     if series.label("state").as_deref() == Some("unknown") {

@@ -49,8 +49,7 @@ pub(crate) enum RecordsCommand {
     },
     /// Delete records
     ///
-    /// The next request with a purged key is executed again. Queued operations are cancelled, and
-    /// running ones are skipped.
+    /// The next request with a purged key is executed again. Running operations are skipped.
     Purge {
         #[command(flatten)]
         selection: Selection,

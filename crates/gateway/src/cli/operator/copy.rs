@@ -31,8 +31,6 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default, Serialize)]
 struct CopyView {
     records: usize,
-    /// Records that have a queued request.
-    queued: usize,
     audit_entries: usize,
     /// Records of which the destination already has a different version.
     conflicts: usize,
@@ -243,7 +241,6 @@ impl Stores<'_> {
                 mark_unknown_if_running(record, now);
             }
             copied += records.len();
-            totals.queued += records.iter().filter(|record| record.queued.is_some()).count();
             let (conflicts, next_page) = tokio::try_join!(self.destination.import(records), read_page(&mut exported))?;
             records = next_page;
             for id in &conflicts {
@@ -298,11 +295,6 @@ fn print_totals(totals: &CopyView, console: &mut Console<'_>) -> Result<bool, Er
     if console.json {
         return console.print_json(totals);
     }
-    let rows = [
-        ("records", totals.records),
-        ("queued", totals.queued),
-        ("audit entries", totals.audit_entries),
-        ("conflicts", totals.conflicts),
-    ];
+    let rows = [("records", totals.records), ("audit entries", totals.audit_entries), ("conflicts", totals.conflicts)];
     console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))
 }

@@ -52,7 +52,7 @@ fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool)
         [
             record.id.to_string(),
             record.state.to_string(),
-            or_dash(if shows_expiry { record.expires_at.as_ref() } else { record.started_at.as_ref() }),
+            if shows_expiry { or_dash(record.expires_at.as_ref()) } else { record.started_at.clone() },
             or_dash(record.response_status),
             record.attempts.to_string(),
             record.replays.to_string(),

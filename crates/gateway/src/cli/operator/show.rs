@@ -60,7 +60,7 @@ fn render_fields(record: &RecordView) -> String {
         ("path", escape(&record.path)),
         ("fingerprint", record.fingerprint.clone()),
         ("created_at", record.created_at.clone()),
-        ("started_at", or_dash(record.started_at.as_ref())),
+        ("started_at", record.started_at.clone()),
         ("completed_at", or_dash(record.completed_at.as_ref())),
         ("expires_at", or_dash(record.expires_at.as_ref())),
         ("response_status", or_dash(record.response_status)),

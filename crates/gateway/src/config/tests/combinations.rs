@@ -169,11 +169,6 @@ fn risky_settings_produce_warnings() {
              while the store is unavailable, so every retry executes again",
         ),
         (
-            "[[route]]\nasync = \"allowed\"",
-            "oncekey.toml:2:9: route.async: queued requests are stored unencrypted, including their \
-             credentials; set `encryption.keys`",
-        ),
-        (
             "[jwt]\njwks = \"file:j\"\nissuer = \"i\"\naudience = \"a\"",
             "oncekey.toml:2:8: jwt.jwks: no route's `scope` has a `jwt:` source",
         ),

@@ -295,7 +295,7 @@ fn invalid_route_paths_are_explained() {
 
 #[test]
 fn all_errors_are_reported_in_file_order() {
-    let text = "lease = 1\n[defaults]\nfoo = 1\n[[route]]\nduplicate_wait = true\nasync = \"later\"\n";
+    let text = "lease = 1\n[defaults]\nfoo = 1\n[[route]]\nduplicate_wait = true\non_unknown = \"later\"\n";
     let environment = Environment::from([("ONCEKEY_TTL", "2")]);
     let error = load_with(text, environment, Vec::new()).expect_err("invalid config");
     let starts: Vec<_> = error.lines().map(|line| line.split(": ").take(2).collect::<Vec<_>>().join(" ")).collect();
@@ -303,7 +303,7 @@ fn all_errors_are_reported_in_file_order() {
         "oncekey.toml:1:9 lease",
         "oncekey.toml:3:1 defaults.foo",
         "oncekey.toml:5:18 route.duplicate_wait",
-        "oncekey.toml:6:9 route.async",
+        "oncekey.toml:6:14 route.on_unknown",
         "environment ONCEKEY_TTL ttl",
     ];
     assert_eq!(starts, expected);

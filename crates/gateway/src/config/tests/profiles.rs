@@ -63,7 +63,6 @@ fn profile_flag_overrides_the_environment_and_the_file() {
 #[test]
 fn invalid_settings_name_the_line_and_allowed_values() {
     for (text, ending) in [
-        ("[[route]]\nprofile = 'webhook'\nasync = 'allowed'", "profile: never"),
         ("profile = 'webhook'\n[defaults]\nin_progress_status = 202", "profile: 409, 423, 425, 503"),
         ("[[route]]\nprofile = 'webhook'\nmin_guarantee = 'at_most_once'", "best_effort"),
         ("[cors]\norigins = ['*']\ncredentials = true", "otherwise: false"),

@@ -41,7 +41,6 @@ server_name = "api.example"
 scope = ["jwt:sub", "header:x-merchant-id", "static:a,b # c"]
 retry_status = [429, "5xx"]
 drop_headers = []
-async = "never"
 fingerprint.headers = ["Accept-Language"]
 fingerprint.ignore = ["/meta/trace id", "/a~1b,\"c\""]
 

@@ -116,9 +116,7 @@ pub(crate) fn claim(scope: &str, key: &str) -> Claim {
             unknown_ttl: Duration::from_hours(720),
         },
         replaces: None,
-        request: None,
         cause: None,
-        must_exist: false,
         transactional: false,
     }
 }

@@ -18,15 +18,9 @@ pub(super) enum Check {
     OneExecution,
     /// All responses are the one that the ledger's execution produced.
     EqualReplays,
-    AcceptedOperationRuns,
     /// Every operation ends with a response or, below `exactly_once`, with an unknown outcome.
     NoKeyIsBlocked,
     NodesRecover,
-}
-
-impl Check {
-    pub(super) const ALL: [Self; 5] =
-        [Self::OneExecution, Self::EqualReplays, Self::AcceptedOperationRuns, Self::NoKeyIsBlocked, Self::NodesRecover];
 }
 
 pub(super) struct Report {
@@ -118,7 +112,6 @@ impl<'a> Operation<'a> {
     fn failed_checks(&self, executions: &[String], is_processing: bool) -> BTreeSet<Check> {
         let saw = |expected: fn(&Seen) -> bool| self.events.iter().any(|event| expected(&event.seen));
         let has_ended = self.events.last().is_some_and(|event| event.seen.is_final()) && !is_processing;
-        let was_lost = saw(|seen| matches!(seen, Seen::Polled(status) if status == "missing" || status == "failed"));
         let is_wrongly_unknown = self.level == ExactlyOnce && saw(|seen| *seen == Seen::Unknown);
         let is_unexpected = saw(|seen| matches!(seen, Seen::Unexpected(_)))
             || (!self.is_on_at_most_once_application && saw(|seen| *seen == Seen::RecordedError));
@@ -126,7 +119,6 @@ impl<'a> Operation<'a> {
         let passed = BTreeMap::from([
             (Check::OneExecution, executions.len() <= 1),
             (Check::EqualReplays, self.has_equal_replays(executions)),
-            (Check::AcceptedOperationRuns, !was_lost),
             (Check::NoKeyIsBlocked, is_answered),
         ]);
         passed.into_iter().filter(|(_, passed)| !passed).map(|(check, _)| check).collect()

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use super::SETTLING_TIME;
 use super::history::{Event, History, Key, Seen};
-use super::nodes::{Deployment, NODES};
+use super::nodes::{Deployment, LONG_ORDERS, NODES};
 use crate::exactly_once::order;
 
 const KEY_INTERVAL: Duration = Duration::from_millis(100);
@@ -25,11 +25,13 @@ const MAX_RETRY_DELAY_MS: u64 = 3000;
 pub(super) struct Clients {
     history: History,
     nodes: Vec<Node>,
+    /// Whether the nodes have the route [`LONG_ORDERS`].
+    has_polls: bool,
 }
 
 struct Node {
     address: SocketAddr,
-    /// Only a gateway has an admin address, a reported level and a queue.
+    /// Only a gateway has an admin address and a reported level.
     admin: Option<SocketAddr>,
     level: Cell<Option<GuaranteeLevel>>,
 }
@@ -37,7 +39,7 @@ struct Node {
 impl Clients {
     pub(super) fn new(deployment: &Deployment, history: &History) -> Self {
         let nodes = deployment.addresses().map(|(address, admin)| Node { address, admin, level: Cell::new(None) });
-        Self { history: history.clone(), nodes: nodes.collect() }
+        Self { history: history.clone(), nodes: nodes.collect(), has_polls: deployment.has_polls() }
     }
 
     /// Starts orders at a steady rate until `round` ends, and then gives them time to finish.
@@ -62,21 +64,21 @@ impl Clients {
 
     /// Keeps sending new orders to every node, whatever the backlog is. Never returns.
     pub(super) async fn probe(&self) {
-        let probe = async |node, is_queued| {
+        let probe = async |node| {
             loop {
-                let (key, request) = self.new_order(is_queued);
+                let (key, request) = self.new_order(false);
                 self.send(key, &request, node, REQUEST_TIMEOUT).await;
                 self.history.clock.sleep(Duration::from_secs(1)).await;
             }
         };
-        join_all((0..NODES).flat_map(|node| [probe(node, false), probe(node, true)])).await;
+        join_all((0..NODES).map(&probe)).await;
     }
 
     /// Sends the keys from number `first` on once more, and retries them if `is_patient`.
     pub(super) async fn retry(&self, first: usize, is_patient: bool) {
         let keys: Vec<_> = self.history.log().keys.keys().skip(first).copied().collect();
         let retry = async |key: Key| {
-            let (request, rng) = (order("/orders", &key.to_string()), Rng::with_seed(key.number as u64));
+            let (request, rng) = (request_for(key), Rng::with_seed(key.number as u64));
             if is_patient {
                 self.history.clock.timeout(SETTLING_TIME, self.run_client(key, &request, rng)).await;
             } else {
@@ -86,11 +88,10 @@ impl Clients {
         stream::iter(keys).for_each_concurrent(16, &retry).await;
     }
 
-    fn new_order(&self, prefers_queue: bool) -> (Key, TestRequest) {
-        let key = Key { number: self.history.key_count(), is_queued: prefers_queue && self.nodes[0].admin.is_some() };
+    fn new_order(&self, prefers_polls: bool) -> (Key, TestRequest) {
+        let key = Key { number: self.history.key_count(), is_polled: prefers_polls && self.has_polls };
         self.history.log().keys.insert(key, Vec::new());
-        let request = order("/orders", &key.to_string());
-        (key, if key.is_queued { request.header("prefer", "respond-async") } else { request })
+        (key, request_for(key))
     }
 
     async fn place_order(&self, mut rng: Rng) {
@@ -106,15 +107,14 @@ impl Clients {
         }
     }
 
-    /// Once an operation is accepted, the client only polls. A retry would queue a lost operation again.
+    /// After a 202 with a `Location`, the client polls for the response. After any other failure, it repeats its order.
     async fn run_client(&self, key: Key, order: &TestRequest, mut rng: Rng) {
         let mut poll = None;
         for attempt in 1.. {
             match self.send(key, poll.as_ref().unwrap_or(order), rng.usize(..NODES), REQUEST_TIMEOUT).await {
-                Seen::Accepted(location) => poll = Some(TestRequest::get(location).scope("acc-1")),
-                Seen::Polled(status) if status != "processing" => poll = None,
+                Seen::Running(location) => poll = Some(TestRequest::get(format!("{location}/response")).scope("acc-1")),
                 seen if seen.is_final() => return,
-                _ => {}
+                _ => poll = None,
             }
             // On a slow machine, retries at the usual rate would keep the nodes overloaded.
             self.history.clock.sleep(Duration::from_millis(rng.u64(..MAX_RETRY_DELAY_MS.min(400 * attempt)))).await;
@@ -132,6 +132,10 @@ impl Clients {
         self.history.log().keys.entry(key).or_default().push(event);
         seen
     }
+}
+
+fn request_for(key: Key) -> TestRequest {
+    order(if key.is_polled { LONG_ORDERS } else { "/orders" }, &key.to_string())
 }
 
 impl Node {

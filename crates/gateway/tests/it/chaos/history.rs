@@ -34,13 +34,13 @@ pub(super) struct Log {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
     pub(super) number: usize,
-    /// Whether its clients ask for the operation to be queued.
-    pub(super) is_queued: bool,
+    /// Whether its clients use the route that has polls.
+    pub(super) is_polled: bool,
 }
 
 impl Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", if self.is_queued { "queued" } else { "key" }, self.number)
+        write!(f, "{}-{}", if self.is_polled { "polled" } else { "key" }, self.number)
     }
 }
 
@@ -64,10 +64,8 @@ pub(super) enum Seen {
     Unknown,
     /// The replay of a handler's 500.
     RecordedError,
-    /// A 202 for a queued operation, with its `Location`.
-    Accepted(String),
-    /// The `status` of a queued operation, or `missing`.
-    Polled(String),
+    /// A 202 with this `Location`.
+    Running(String),
     /// No response, or one that asks for a retry.
     Nothing(String),
     Unexpected(String),
@@ -87,12 +85,13 @@ impl Seen {
         let header = |name| response.header(name).map(str::to_owned);
         match (response.status.as_u16(), response.problem()) {
             (_, Some("outcome-unknown")) => Self::Unknown,
-            (_, Some(problem @ "in-progress")) | (500.., Some(problem)) => Self::Nothing(problem.to_owned()),
+            (_, Some(problem @ "in-progress")) => {
+                header("location").map_or_else(|| Self::Nothing(problem.to_owned()), Self::Running)
+            }
+            (500.., Some(problem)) => Self::Nothing(problem.to_owned()),
             (500, None) if response.is_replay() => Self::RecordedError,
             (status @ 500.., None) => Self::Nothing(status.to_string()),
-            (200, None) => Self::Polled(response.json()["status"].as_str().unwrap_or_default().to_owned()),
-            (404, _) => Self::Polled("missing".to_owned()),
-            (202, None) => Self::Accepted(header("location").unwrap_or_default()),
+            (404, None) => Self::Nothing("not found".to_owned()),
             (201, None) => {
                 let id = header("x-serial").or_else(|| response.json()["order_id"].as_str().map(str::to_owned));
                 let headers = ["content-type", "location", "x-serial"].map(header);

@@ -29,7 +29,10 @@ pub(super) const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeouts are short enough for faults to exceed them.
 const SETTINGS: &str = "lease = '2s'\nstore_timeout = '2s'\nshutdown_timeout = '3s'\nsweep.interval = '1s'\n\
     start_timeout = '10m'\ndefaults.duplicate_wait = '2s'\ndefaults.upstream_timeout = '8s'\n\
-    defaults.async = 'allowed'\ndefaults.max_attempts = 100";
+    defaults.max_attempts = 100";
+
+/// A route whose `response_timeout` most orders outlast.
+pub(super) const LONG_ORDERS: &str = "/long-orders";
 
 /// Keeps each order's transaction open for a while, so that faults interrupt it.
 const DELAY_ORDERS: &str = "CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql \
@@ -118,10 +121,12 @@ impl Deployment {
         let application = free_address().expect("allocate port");
         for index in 0..NODES {
             let file = directory.path().join(format!("{index}.toml"));
-            // The header tells the upstream which gateway has sent a request.
-            let settings = format!("{SETTINGS}\ndefaults.forward_key_as = ['x-node-{index}']\n{settings}\n");
+            let settings = format!("{SETTINGS}\n{settings}\n");
             nodes.push(match service {
-                Service::Gateways => Node::gateway(stores, upstream.address(), file, &settings).await,
+                Service::Gateways => {
+                    let routes = format!("[[route]]\n[[route]]\npath = '{LONG_ORDERS}'\nresponse_timeout = '50ms'\n");
+                    Node::gateway(stores, upstream.address(), file, &(settings + &routes)).await
+                }
                 Service::TransactionalRoute => {
                     Node::gateway(stores, application, file, &(settings + &Example::FastApi.read("oncekey.toml"))).await
                 }
@@ -183,20 +188,20 @@ impl Deployment {
         join_all(nodes).await;
     }
 
-    /// Describes the nodes that have not served a new order, and run a queued one, within [`RECOVERY_TIME`].
+    /// Returns whether the nodes have the route [`LONG_ORDERS`]. The example applications have no such path.
+    pub(super) const fn has_polls(&self) -> bool {
+        self.example.is_none()
+    }
+
+    /// Describes the nodes that have not served a new order within [`RECOVERY_TIME`].
     pub(super) async fn wait_for_recovery(&self, history: &History) -> Vec<String> {
-        let (start, executions) = (history.now(), self.upstream.total());
+        let start = history.now();
         let mut slow_nodes: Vec<_> = (0..NODES).collect();
         let have_recovered = async || {
-            let (log, requests) = (history.log(), self.upstream.requests_after(executions));
+            let log = history.log();
             let events = log.keys.values().flatten().filter(|event| event.time.start >= start);
             let served = events.filter(|event| matches!(event.seen, Seen::Created { is_replay: false, .. }));
-            let dequeued = requests.iter().filter(|request| request.key.starts_with("queued"));
-            slow_nodes.retain(|&node| {
-                let has_dequeued =
-                    dequeued.clone().any(|request| request.headers.contains_key(format!("x-node-{node}")));
-                !served.clone().any(|event| event.node == node) || (!has_dequeued && self.example.is_none())
-            });
+            slow_nodes.retain(|&node| !served.clone().any(|event| event.node == node));
             slow_nodes.is_empty()
         };
         history.clock.wait_at_most(RECOVERY_TIME, have_recovered).await;

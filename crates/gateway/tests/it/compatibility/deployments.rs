@@ -6,7 +6,9 @@ use oncekey_testkit::{CountingUpstream, Process, TestRequest, by_tier, free_addr
 
 use super::docs::example;
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, run, stdout};
-use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, keyed, order, serve_in, setup};
+use crate::gateway::harness::{
+    Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, keyed, order, response_poll, serve_in, setup,
+};
 
 /// Runs a script that defines `server`, and waits until it listens with the given arguments.
 async fn start_node(script: &str, listen: &str) -> Process {
@@ -39,7 +41,7 @@ fn auth_settings(url: &str) -> String {
 async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
     let (mut auth, url) = start_auth("Forward authentication").await;
     let settings = auth_settings(&url);
-    let (upstream, gateway) = setup(&format!("{settings}async = 'allowed'\n")).await;
+    let (upstream, gateway) = setup(&format!("{settings}response_timeout = '1m'\n")).await;
     let send_with_token = |request: TestRequest, token| gateway.send(&request.header("authorization", token));
 
     // Proxies remove the headers that `Connection` names. A client must not be able to remove the
@@ -52,13 +54,11 @@ async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
     }
     assert_eq!((upstream.executions("ann", "k"), upstream.total()), (1, 1));
 
-    // Only the account that queued an operation can poll it, whatever `X-Account-Id` it sends.
-    let accepted = send_with_token(order("queued").header("prefer", "respond-async"), "ann.2").await;
-    let poll = TestRequest::get(format!("{}/response", accepted.header("location").unwrap()));
+    // Only the account that started an operation can poll it, whatever `X-Account-Id` it sends.
+    let poll = response_poll(&send_with_token(order("k"), "ann.2").await);
     for (token, status) in [("ann.3", 201), ("bob.1", 404), ("revoked", 401)] {
-        assert_eq!(send_with_token(poll.clone().scope("ann").header("prefer", "wait=50"), token).await.status, status);
+        assert_eq!(send_with_token(poll.clone().scope("ann"), token).await.status, status);
     }
-    assert_eq!(upstream.executions("ann", "queued"), 1);
 
     let check = || gateway.run_cli_with_env(&[], &["check", "--upstream", &upstream.url()]);
     assert!(stdout(&check()).contains("a request without credentials gets 401"));
@@ -68,7 +68,7 @@ async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
     assert_problem(&send_with_token(order("k"), "ann.3").await, 503, "auth-unavailable");
     // A request without a key needs no authentication, but loses its unverified account header.
     assert_eq!(gateway.send(&TestRequest::post("/login").scope("ann")).await.status, 201);
-    assert!(!upstream.requests()[2].headers.contains_key("x-account-id"));
+    assert!(!upstream.requests()[1].headers.contains_key("x-account-id"));
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use oncekey_testkit::{
 use tokio::net::TcpStream;
 
 use super::docs::example;
-use crate::gateway::harness::{Gateway, assert_problem, order, setup};
+use crate::gateway::harness::{Gateway, assert_problem, order, response_poll, setup};
 
 /// The addresses in the guide.
 const API: &str = "127.0.0.1:3000";
@@ -96,7 +96,7 @@ impl Proxy {
 
 #[tokio::test]
 async fn only_writes_and_polls_reach_the_gateway() {
-    let (_, gateway) = &setup("[defaults]\nscope = ['authorization']\nasync = 'allowed'").await;
+    let (_, gateway) = &setup("[defaults]\nscope = ['authorization']\nresponse_timeout = '1m'").await;
     for software in [Software::Nginx, Software::Caddy, Software::Traefik] {
         let api = CountingUpstream::start().await;
         let proxy = Proxy::start(software, None, [(API, api.address()), (GATEWAY, gateway.address)]).await;
@@ -111,9 +111,8 @@ async fn only_writes_and_polls_reach_the_gateway() {
             let response = proxy.send(&user(order("k"))).await;
             assert_eq!((response.status.as_u16(), response.is_replay()), (201, is_replay), "{software:?}");
         }
-        let accepted = proxy.send(&user(order("queued")).header("prefer", "respond-async")).await;
-        let poll = TestRequest::get(format!("{}/response", accepted.header("location").unwrap()));
-        assert_eq!(proxy.send(&user(poll).header("prefer", "wait=50")).await.status, 201, "{software:?}");
+        let poll = response_poll(&proxy.send(&user(order("k"))).await);
+        assert_eq!(proxy.send(&user(poll)).await.status, 201, "{software:?}");
         assert_eq!(api.total(), 1, "{software:?}");
     }
 }
@@ -165,10 +164,10 @@ async fn poolers_reveal_the_standby_and_never_read_from_it() {
     let balancing = Pooler::pgpool(&primary, &standby, "primary_routing_query_pattern_list = 'SHOW.*'\n").unwrap();
     let upstream = CountingUpstream::start().await;
     for (key, pooler) in [("balancing", &balancing), ("pgpool", &pgpool), ("pgbouncer", &pgbouncer)] {
-        let gateway = Gateway::on_store(&pooler.url("postgres"), &upstream.url(), "defaults.async = 'allowed'").await;
+        let gateway =
+            Gateway::on_store(&pooler.url("postgres"), &upstream.url(), "defaults.response_timeout = '1m'").await;
         gateway.wait_for_guarantee("at_most_once_until_failover").await;
-        let accepted = gateway.send(&order(key).header("prefer", "respond-async")).await;
-        let poll = TestRequest::get(format!("{}/response", accepted.header("location").unwrap()));
+        let poll = response_poll(&gateway.send(&order(key)).await);
         assert_eq!(gateway.send(&poll.scope("acc-1").header("prefer", "wait=50")).await.status, 201, "{key}");
         for is_replay in [false, true] {
             assert_eq!(gateway.send(&order(&format!("{key}-2"))).await.is_replay(), is_replay, "{key}");

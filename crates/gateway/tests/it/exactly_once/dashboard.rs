@@ -112,12 +112,10 @@ async fn reports_the_level_of_a_store_that_can_lose_commits() {
 #[tokio::test]
 async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
     let (store, upstream) = (postgres_url().await, CountingUpstream::start().await);
-    let settings =
-        "namespace = 'shop'\nlease = '3s'\nasync_workers = 1\n[[route]]\npath = '/orders'\nasync = 'always'\n";
+    let settings = "namespace = 'shop'\nlease = '3s'\n[[route]]\npath = '/orders'\nresponse_timeout = '10ms'\n";
     let mut gateway = Gateway::on_store(&store, &upstream.url(), settings).await;
     assert_eq!(gateway.send(&keyed("running").header("x-test-gate", "never")).await.status, 202);
     upstream.wait_for_requests(1).await;
-    assert_eq!(gateway.send(&keyed("queued")).await.status, 202);
     gateway.process.kill9().await.expect("SIGKILL");
     let sql = Sql::connect(&store).await;
     sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
@@ -126,11 +124,11 @@ async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
 
     let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_LEASE", "3s")]).await;
     dashboard.wait_for_metric(r#"oncekey_records{state="unknown"} 1"#).await;
-    // A sweep or a worker would have started at once, so a later heartbeat shows that there was none.
+    // A sweep would have started at once, so a later heartbeat shows that there was none.
     sql.execute("CREATE TABLE public.leases AS SELECT max(alive_until) FROM oncekey.idempotency_nodes").await;
     sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until > (TABLE public.leases) + '500 ms'").await;
     dashboard.stop().await;
-    assert_eq!((sql.count(changed).await, sql.count("oncekey.idempotency_queue").await), (0, 2));
+    assert_eq!(sql.count(changed).await, 0);
 
     // As a control, a sweep does change them.
     assert!(gateway.run_cli(&["sweep", "--namespace", "shop"]).status.success());

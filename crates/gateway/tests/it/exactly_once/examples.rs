@@ -52,7 +52,7 @@ async fn one_command_starts_the_orders_api() {
 async fn one_command_starts_the_orders_api_behind_a_gateway() {
     with_script(&["--gateway"], async |client, admin| {
         check_endpoints(client).await;
-        check_queued_order(client).await;
+        check_slow_order(client).await;
         let stats = admin.call(&TestRequest::get("/api/v1/stats")).await.expect("response");
         assert_eq!(stats.json()["guarantee"], "exactly_once");
     })
@@ -61,7 +61,12 @@ async fn one_command_starts_the_orders_api_behind_a_gateway() {
 
 /// Clients see the same API with and without a gateway.
 async fn check_endpoints(client: &Client) {
-    let send = async |request: TestRequest| client.call(&request).await.expect("response");
+    // Behind the gateway, a busy machine can make any order slow enough for a 202.
+    let send = async |request: TestRequest| {
+        let answer =
+            async || Some(client.call(&request).await.expect("response")).filter(|response| response.status != 202);
+        wait_until("an answer", answer).await
+    };
 
     // A retry gets the original response, byte for byte.
     let (first, replay) = (send(order("/orders", "tea")).await, send(order("/orders", "tea")).await);
@@ -95,16 +100,16 @@ async fn check_endpoints(client: &Client) {
     }
 }
 
-/// A queued order can be read at once, and is created later.
-async fn check_queued_order(client: &Client) {
+/// A slow order can be read while it runs, and is created later.
+async fn check_slow_order(client: &Client) {
     let send = async |request: TestRequest| client.call(&request).await.expect("response");
-    let accepted = send(order("/orders", "made-to-order").header("prefer", "respond-async")).await;
-    assert_eq!(accepted.status, 202);
-    let id = accepted.header("oncekey-operation-id").expect("operation ID");
+    let first = send(order("/orders", "made-to-order")).await;
+    let id = first.header("oncekey-operation-id").expect("operation ID");
     let status = async || send(TestRequest::get(format!("/orders/{id}")).scope("acc-1")).await.json()["status"].take();
     assert!(matches!(status().await.as_str(), Some("processing" | "created")));
-    send(TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1").header("prefer", "wait=30")).await;
-    wait_until("the queued order", async || (status().await == "created").then_some(())).await;
+    let poll = TestRequest::get(format!("/oncekey/operations/{id}/response")).scope("acc-1");
+    assert_eq!(send(poll.header("prefer", "wait=30")).await.status, 201);
+    assert_eq!(status().await, "created");
 }
 
 #[tokio::test]

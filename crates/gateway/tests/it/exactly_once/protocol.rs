@@ -12,7 +12,7 @@ use tokio_postgres::error::SqlState;
 
 use super::Sql;
 use crate::command::{EXIT_USAGE, assert_failure, stdout};
-use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS, assert_problem, keyed, serve_to_exit};
+use crate::gateway::harness::{Gateway, assert_problem, keyed, serve_to_exit};
 use crate::server::{self, RedisVariant, postgres_url};
 
 const ROUTE: &str = "[[route]]\npath = \"/orders\"\ntransactional = true\n";
@@ -203,17 +203,6 @@ async fn repeated_failures_of_one_key_are_logged_and_counted() {
 }
 
 #[tokio::test]
-async fn repeated_failures_of_a_queued_operation_are_logged_and_counted() {
-    let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}async = \"always\"\nmax_attempts = 3\n")).await;
-    let accepted = fixture.gateway.send(&echo("k").header("x-test-status", "500")).await;
-    let id = accepted.header("oncekey-operation-id").expect("operation ID");
-    // The second attempt is rescheduled, and the third fails the operation.
-    let logged = fixture.wait_for_logs("repeated failure", 2, &["operation", "attempt", "status"]).await;
-    assert_eq!(logged, [json!([id, 2, 500]), json!([id, 3, 500])]);
-    fixture.assert_count("repeated_failures", 2).await;
-}
-
-#[tokio::test]
 async fn duplicates_get_the_commit_of_an_application_that_has_not_responded() {
     for wait in ["0s", "1h"] {
         let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}duplicate_wait = \"{wait}\"\n")).await;
@@ -320,37 +309,37 @@ async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies(
 }
 
 #[tokio::test]
-async fn queued_operation_runs_until_it_commits() {
-    let route = format!("{ROUTE}{LONG_RECORD_TIMEOUT}async = \"always\"\n");
-    let mut fixture = Fixture::start(&format!("lease = \"3s\"\n{route}")).await;
-    let request = echo("k").header("x-test-gate", "k").header("x-test-cut", "rst");
-    let accepted = fixture.gateway.send(&request).await;
-    fixture.wait_for_claim("k", 1).await;
+async fn poll_ends_the_attempt_of_a_dead_gateway() {
+    // No sweep may end the attempt before the poll does.
+    let settings = format!("sweep.interval = '1d'\n{ROUTE}{LONG_RECORD_TIMEOUT}response_timeout = '10ms'\n");
+    let mut fixture = Fixture::start(&format!("lease = '3s'\n{settings}")).await;
+    let peer = fixture.gateway.start_peer(&fixture.upstream.url(), &settings).await;
+    let request = |key| echo(key).header("x-test-gate", "never");
+    let mut locations = Vec::new();
+    for key in ["lost", "committing"] {
+        locations.push(fixture.gateway.send(&request(key)).await.header("location").expect("Location").to_owned());
+        fixture.wait_for_claim(key, 1).await;
+    }
+    let poll = async |index: usize, suffix| {
+        peer.send(&TestRequest::get(format!("{}{suffix}", locations[index])).scope("acc-1")).await
+    };
     fixture.gateway.process.kill9().await.expect("SIGKILL");
     fixture.sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
-    assert!(fixture.gateway.run_cli(&["sweep"]).status.success());
 
-    // The second attempt loses its connection. A new upstream receives the third.
-    fixture.gateway = fixture
-        .gateway
-        .start_peer(UPSTREAM_FROM_SETTINGS, &format!("upstream = \"{}\"\n{route}", fixture.upstream.url()))
-        .await;
-    fixture.wait_for_claim("k", 2).await;
-    assert!(!fixture.try_complete("k", 1).await);
-    let replacement = CountingUpstream::start().await;
-    fixture.gateway.reload(&format!("upstream = \"{}\"\n{route}", replacement.url())).await;
-    fixture.upstream.open_gate("k");
-    fixture.gateway.wait_for_log("queued operation rescheduled").await;
-    assert!(!fixture.try_complete("k", 2).await);
-    // The new upstream has its own counter, so the third attempt is its execution 1.
-    fixture.upstream = replacement;
-    assert!(fixture.try_complete("k", 1).await);
-    fixture.upstream.open_gate("k");
+    // Once a poll has said `failed`, the attempt cannot commit. A repeated request can.
+    assert_eq!(poll(0, "").await.json()["status"], "failed");
+    assert!(!fixture.try_complete("lost", 1).await);
+    assert_problem(&poll(0, "/response").await, 503, "not-committed");
+    assert_problem(&peer.send(&request("lost")).await, 202, "in-progress");
+    assert!(fixture.try_complete("lost", 2).await);
+    assert_committed(&poll(0, "/response").await);
 
-    let location = format!("{}/response", accepted.header("location").expect("Location"));
-    assert_committed(&fixture.gateway.send(&TestRequest::get(location).scope("acc-1")).await);
-    let is_deleted = async || (fixture.sql.count("oncekey.idempotency_queue").await == 0).then_some(());
-    wait_until("the queued request to be deleted", is_deleted).await;
+    // An attempt that no poll has ended can still commit, and is not called `failed` while it does.
+    fixture.sql.execute("BEGIN").await;
+    assert!(fixture.try_complete("committing", 1).await);
+    assert_problem(&poll(1, "").await, 503, "store-unavailable");
+    fixture.sql.execute("COMMIT").await;
+    assert_committed(&poll(1, "/response").await);
 }
 
 #[tokio::test]

@@ -10,16 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
-use oncekey_core::{Cause, Identity, OperationId, OwnerId, State};
+use oncekey_core::{Cause, Event, Identity, OperationId, State};
 use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, Claim, FullRecord, Outcome, QueuedRequest, Resolution,
-    RetrySchedule, StoreError, StoreHandle, SweepStats,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Claim, FullRecord, Outcome, Resolution, StoreError,
+    StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::samples;
 use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TempDir, by_tier, scratch_dir, wait_until};
 use serde_json::json;
@@ -42,7 +41,7 @@ async fn empty_stores(directory: &TempDir) -> [String; 3] {
     [postgres_url().await, redis(RedisVariant::Cluster).await, sqlite_url(directory, "new.db")]
 }
 
-async fn open(url: &str, namespace: &str) -> StoreHandle {
+pub(super) async fn open(url: &str, namespace: &str) -> StoreHandle {
     let environment =
         Environment::from([("ONCEKEY_STORE", url), ("ONCEKEY_NAMESPACE", namespace), ("ONCEKEY_STORE_TIMEOUT", "1m")]);
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
@@ -70,7 +69,7 @@ async fn export(store: &StoreHandle) -> BTreeMap<OperationId, FullRecord> {
     store.export().map_ok(|full| (full.record.identity.id(), full)).try_collect().await.expect("export")
 }
 
-/// Stores nine records, two of them queued, and three audit entries.
+/// Stores eight records and three audit entries.
 async fn insert_samples(store: &StoreHandle) {
     let completed = insert(store, identity(store, "completed"), samples::completed("\0\u{ff}")).await;
     store.add_replays(&[(completed, 7)]).await.expect("count replays");
@@ -89,12 +88,11 @@ async fn insert_samples(store: &StoreHandle) {
     let stats = SweepStats { deleted: 3, marked_unknown: 2, has_more: false };
     store.log_sweep(stats, &samples::operator("call-2")).await.expect("log sweep");
 
-    let claim = |key| samples::claim(&identity(store, key), OwnerId::UNASSIGNED);
-    store.enqueue(claim("ready"), QueuedRequest("ready".into())).await.expect("enqueue");
-    let later = Claim { cause: Some(Cause::Status(502)), ..claim("later") };
-    store.enqueue(later.clone(), QueuedRequest("later".into())).await.expect("enqueue");
-    let schedule = RetrySchedule { delay: HOUR, attempts: 2 };
-    assert!(store.reschedule(later.identity.id(), later.token, schedule).await.expect("reschedule"));
+    let retried =
+        Claim { cause: Some(Cause::Status(502)), ..samples::claim(&identity(store, "retried"), samples::owner()) };
+    store.claim(retried.clone()).await.expect("claim");
+    let outcome = Outcome { event: Event::MarkUnknown(Cause::Status(502)), response: None };
+    store.finish(retried.identity.id(), retried.token, outcome).await.expect("record outcome");
 }
 
 #[tokio::test]
@@ -114,10 +112,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
     let mut copies = Vec::new();
     let [postgres, redis, sqlite] = &stores;
     for (from, to) in [(&first, postgres), (postgres, redis), (redis, sqlite)] {
-        assert_eq!(
-            stdout_json(&copy(from, to)),
-            json!({"records": 18, "queued": 4, "audit_entries": 6, "conflicts": 0})
-        );
+        assert_eq!(stdout_json(&copy(from, to)), json!({"records": 16, "audit_entries": 6, "conflicts": 0}));
         for original in &originals {
             let copy = open(to, original.namespace().as_str()).await;
             let (records, entries) = (export(original).await, audit_log(original).await);
@@ -137,12 +132,9 @@ async fn every_field_of_every_namespace_survives_every_store() {
         assert_eq!(copy.count().await.expect("stats").records, counts, "{}", copy.describe());
     }
     for store in copies {
-        assert!(store.queued_bytes(None).await.expect("measure queue") > 0, "{store:?}");
-        let due = store.reserve(10, HOUR, None).await.expect("reserve");
-        assert_eq!(due.iter().map(|due| &due.request.0).collect::<Vec<_>>(), ["ready"], "{store:?}");
-        store.sweep(due[0].snapshot.now.after(samples::LIFETIMES.unknown_ttl), 100).await.expect("sweep");
-        // Only the two queued records survive the sweep.
-        assert_eq!(store.count().await.expect("stats").records.values().sum::<u64>(), 2);
+        let now = store.now().await.expect("read the clock");
+        store.sweep(now.after(samples::LIFETIMES.unknown_ttl), 100).await.expect("sweep");
+        assert_eq!(store.count().await.expect("stats").records.values().sum::<u64>(), 0, "{store:?}");
     }
 }
 
@@ -188,16 +180,13 @@ async fn stores_report_leases_and_conflicts() {
 #[tokio::test]
 async fn gateway_continues_on_the_copy_without_repeating_anything() {
     const KEY: [(&str, &str); 1] = [("KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")];
-    const SETTINGS: &str =
-        "namespace = 'prod'\n[encryption]\nkeys = ['env:KEY']\n[[route]]\npath = '/orders'\nasync = 'allowed'\n";
+    const SETTINGS: &str = "namespace = 'prod'\n[encryption]\nkeys = ['env:KEY']\n[[route]]\npath = '/orders'\n";
     let directory = scratch_dir().expect("create directory");
     let (old, new) = (sqlite_url(&directory, "old.db"), postgres_url().await);
     let upstream = CountingUpstream::start().await;
-    let gateway =
-        Gateway::on_store_with_env(&KEY, &old, &upstream.url(), &format!("async_workers = 0\n{SETTINGS}")).await;
+    let gateway = Gateway::on_store_with_env(&KEY, &old, &upstream.url(), SETTINGS).await;
     let original = gateway.send(&order("completed")).await;
     assert_eq!(gateway.send(&order("unknown").header("x-test-status", "502")).await.status, 502);
-    assert_eq!(gateway.send(&order("queued").header("prefer", "respond-async")).await.status, 202);
     assert_failure(&copy(&old, &new), 1, &["holds a lease", "old.db"]);
     assert_failure(&copy(&new, &old), 1, &["holds a lease", "old.db"]);
     gateway.stop().await;
@@ -211,9 +200,8 @@ async fn gateway_continues_on_the_copy_without_repeating_anything() {
     let replay = gateway.send(&order("completed")).await;
     assert_eq!((replay.is_replay(), replay.body), (true, original.body));
     assert_problem(&gateway.send(&order("unknown")).await, 504, "outcome-unknown");
-    wait_until("the queued operation", async || gateway.send(&order("queued")).await.is_replay().then_some(())).await;
     assert_eq!(stdout_json(&copy(&old, &new))["records"], 0, "a finished copy must not be repeated");
-    assert_eq!(upstream.total(), 3);
+    assert_eq!(upstream.total(), 2);
 }
 
 #[tokio::test]

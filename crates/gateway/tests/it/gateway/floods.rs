@@ -184,7 +184,7 @@ async fn flow_control_stall_resets_stream() -> io::Result<()> {
 async fn content_length_does_not_preallocate() -> io::Result<()> {
     const STREAMS: u32 = 100;
     const CONTENT_LENGTH: u64 = 64 * 1024 * 1024;
-    let settings = "max_buffer_size = \"1MiB\"\n[defaults]\nmax_request_size = \"64MiB\"\nresponse_timeout = \"1s\"\n";
+    let settings = "max_buffer_size = \"1MiB\"\nbody_read_timeout = \"1s\"\n[defaults]\nmax_request_size = \"64MiB\"\n";
     let (_upstream, gateway) = setup(settings).await;
     let before = gateway.process.memory()?.peak_virtual;
     let mut client = FrameClient::connect(gateway.address).await?;
@@ -201,7 +201,7 @@ async fn content_length_does_not_preallocate() -> io::Result<()> {
         ]);
         client.head(stream, head, EndStream::No).await?;
     }
-    // No body is sent, so each stream gets an error response when `response_timeout` passes.
+    // No body is sent, so each stream gets an error response when `body_read_timeout` passes.
     for _ in 0..STREAMS {
         while client.read().await?.expect("response for each stream").kind != kind::HEADERS {}
     }

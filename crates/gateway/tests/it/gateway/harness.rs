@@ -298,6 +298,12 @@ pub(crate) fn order(key: &str) -> TestRequest {
     keyed(key).json(r#"{"amount":1200}"#)
 }
 
+/// Returns a poll for the result of the operation that `response` belongs to.
+pub(crate) fn response_poll(response: &TestResponse) -> TestRequest {
+    let id = response.header("oncekey-operation-id").expect("operation ID");
+    TestRequest::get(format!("/oncekey/operations/{id}/response"))
+}
+
 /// Like [`order`], as raw bytes with extra header lines.
 pub(crate) fn raw_order(key: &str, lines: &[&str]) -> Vec<u8> {
     let mut request = format!(

@@ -22,7 +22,7 @@ const OUTCOMES: [&str; 17] = [
     "no_key",
     "fail_open",
     "store_error",
-    // Asynchronous routes.
+    // Routes with `response_timeout`.
     "accepted",
     // Shadow mode.
     "shadow_executed",
@@ -158,8 +158,7 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
     clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
     upstream.wait_for_requests(7).await;
     clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
-    let expected =
-        ["oncekey_executions_in_flight 1", "oncekey_waiters 1", "oncekey_store_up 1", "oncekey_queue_length 0"];
+    let expected = ["oncekey_executions_in_flight 1", "oncekey_waiters 1", "oncekey_store_up 1"];
     let records = [("processing", 1), ("completed", 5), ("failed", 0), ("unknown", 1)];
     wait_until("the gauges", || async {
         let text = gateway.metrics().await;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::harness::{Gateway, order};
 
 fn settings(namespace: &str) -> String {
-    format!("namespace = \"{namespace}\"\n[[route]]\npath = \"/orders\"\nasync = \"allowed\"\n")
+    format!("namespace = \"{namespace}\"\n[[route]]\npath = \"/orders\"\nresponse_timeout = \"1m\"\n")
 }
 
 async fn assert_namespaces_are_isolated(store: &str) {
@@ -33,17 +33,6 @@ async fn assert_namespaces_are_isolated(store: &str) {
         assert_eq!(stats["records"]["completed"], json!(completed), "{arguments:?}");
     }
     assert!(production.send(&order("k")).await.is_replay());
-
-    // Staging's workers run their own operation, which is queued behind those of production.
-    for n in 0..20 {
-        let queued = order(&format!("queued-{n}")).header("prefer", "respond-async");
-        assert_eq!(production.send(&queued).await.status, 202);
-    }
-    assert_eq!(staging.send(&order("queued").header("prefer", "respond-async")).await.status, 202);
-    // Each upstream has also received one immediate request.
-    upstream.wait_for_requests(21).await;
-    staging_upstream.wait_for_requests(2).await;
-    assert_eq!((upstream.total(), staging_upstream.total()), (21, 2));
 }
 
 #[tokio::test]

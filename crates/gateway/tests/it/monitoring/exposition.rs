@@ -7,7 +7,7 @@ use oncekey_testkit::{CountingUpstream, TestRequest};
 use crate::gateway::harness::{Gateway, order};
 
 /// The name, type and labels of every metric.
-const EXPECTED_METRICS: [(&str, &str, &[&str]); 30] = [
+const EXPECTED_METRICS: [(&str, &str, &[&str]); 28] = [
     ("oncekey_requests_total", "counter", &["route", "outcome"]),
     ("oncekey_problems_total", "counter", &["route", "code"]),
     ("oncekey_unmatched_keys_total", "counter", &[]),
@@ -23,8 +23,6 @@ const EXPECTED_METRICS: [(&str, &str, &[&str]); 30] = [
     ("oncekey_records", "gauge", &["state"]),
     ("oncekey_store_size_bytes", "gauge", &[]),
     ("oncekey_processing_oldest_age_seconds", "gauge", &[]),
-    ("oncekey_queue_length", "gauge", &[]),
-    ("oncekey_queue_oldest_age_seconds", "gauge", &[]),
     ("oncekey_executions_in_flight", "gauge", &[]),
     ("oncekey_waiters", "gauge", &[]),
     ("oncekey_records_deleted_total", "counter", &[]),

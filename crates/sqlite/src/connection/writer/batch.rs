@@ -59,8 +59,8 @@ impl BatchRunner {
 
     fn connect(&mut self) -> Result<(), Error> {
         let connection = connection::open(&self.database, &self.options, AccessMode::Write)?;
-        // An earlier writer may have deleted a queued request and died before truncating the log. A
-        // log that is not empty may therefore still hold that request's credentials.
+        // An earlier writer may have purged a record and died before truncating the log. A
+        // log that is not empty may therefore still hold that record's response.
         let frames: i64 = connection.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get(1))?;
         self.log_has_secrets |= frames > 0;
         self.connection = Some(connection);
@@ -94,13 +94,13 @@ impl BatchRunner {
         self.checkpoint();
     }
 
-    /// Truncates the write-ahead log if it may hold deleted credentials. After a failure, the next call tries again.
+    /// Truncates the write-ahead log if it may hold purged records. After a failure, the next call tries again.
     pub(super) fn erase_log(&mut self) {
         let Some(connection) = self.connection.as_mut().filter(|_| self.log_has_secrets) else { return };
         match erase::truncate_log(connection, self.options.busy_timeout) {
             Ok(truncated) => self.log_has_secrets = !truncated,
             Err(error) => {
-                tracing::warn!(%error, "cannot truncate the write-ahead log, which may hold deleted requests");
+                tracing::warn!(%error, "cannot truncate the write-ahead log, which may hold purged records");
             }
         }
         self.next_truncation = self.clock.elapsed() + erase::TRUNCATE_INTERVAL;

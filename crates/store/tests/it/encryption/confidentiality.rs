@@ -6,13 +6,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, OwnerId, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, StoreHandle};
+use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, StoreHandle};
 use oncekey_testkit::store::{Actions as _, granted, samples, written};
 
 use crate::encryption::fixture::{OLD_KEY, TestDatabase, clock, encrypted};
 
-const REQUEST: &[u8] = b"CANARY in a queued request";
 const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
 
 fn canary_response() -> Arc<RecordedResponse> {
@@ -22,7 +21,7 @@ fn canary_response() -> Arc<RecordedResponse> {
     Arc::new(response)
 }
 
-/// Stores a response in every possible way: by completing, failing and resolving. Also queues a request.
+/// Stores a response in every possible way: by completing, failing and resolving.
 async fn store_canaries(store: &StoreHandle) {
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
@@ -46,9 +45,6 @@ async fn store_canaries(store: &StoreHandle) {
         let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
         assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
     }
-    let queued = samples::claim(&samples::identity("acc-1", "queued"), OwnerId::UNASSIGNED);
-    let request = QueuedRequest(Bytes::from_static(REQUEST));
-    granted(&store.enqueue(queued, request).await);
 }
 
 fn count_canaries(database: &TestDatabase) -> usize {
@@ -69,7 +65,6 @@ async fn files_contain_no_plaintext() {
 async fn control_unencrypted_files_contain_plaintext() {
     let database = TestDatabase::new();
     store_canaries(&database.open(clock())).await;
-    assert!(database.dump().windows(REQUEST.len()).any(|window| window == REQUEST));
     // Four records, each with a canary in its body, header, trailer, fingerprint digest and recipe.
     assert!(count_canaries(&database) >= 4 * 5, "{}", count_canaries(&database));
 }

@@ -3,12 +3,8 @@
 //! `fixture.store` is bound to the namespace `default`, and `fixture.other` to a second one (see
 //! `Fixture::with_two_namespaces`).
 
-use std::time::Duration;
-
-use oncekey_core::{Identity, OwnerId};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, QueuedRequest, Resolution, StoreError,
-    StoreHandle, SweepStats,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, Resolution, StoreError, SweepStats,
 };
 
 use crate::store::{Actions as _, Fixture, granted, samples};
@@ -58,36 +54,4 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
         assert_eq!(store.list(&Filter::default(), None, 10).await.expect("list").records.len(), records);
         assert_eq!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries.len(), entries);
     }
-}
-
-const RESERVATION: Duration = Duration::from_secs(30);
-
-async fn enqueue(queue: &StoreHandle, scope: &str, count: usize) {
-    let identities =
-        (0..count).map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()));
-    for identity in identities {
-        granted(&queue.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), QueuedRequest("request".into())).await);
-    }
-}
-
-async fn reserve(queue: &StoreHandle, limit: u32) -> Vec<Identity> {
-    let reserved = queue.reserve(limit, RESERVATION, None).await.expect("reserve");
-    reserved.into_iter().map(|operation| operation.snapshot.record.identity).collect()
-}
-
-/// Workers reserve only their own operations.
-pub async fn each_namespace_has_its_own_queue(fixture: Fixture) {
-    enqueue(&fixture.store, "busy", 8).await;
-    assert_eq!(reserve(&fixture.store, 1).await.len(), 1);
-    // Let the reservation expire. The other namespace must see neither that operation nor the seven
-    // that were never reserved.
-    fixture.clock.advance(RESERVATION * 2);
-    assert_eq!(reserve(&fixture.other, 100).await, []);
-    let gauges = fixture.other.stats().await.expect("gauges");
-    assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
-
-    enqueue(&fixture.other, "busy", 10).await;
-    assert_eq!(reserve(&fixture.other, 100).await.len(), 10);
-    // The other namespace's progress has not hidden this one's operations.
-    assert_eq!(reserve(&fixture.store, 100).await.len(), 8);
 }

@@ -10,7 +10,7 @@ use oncekey_core::record::Times;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Cause, Event, OwnerId, Record, RecordedResponse, State, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
-use oncekey_store::{Claim, RecordSnapshot, RetrySchedule};
+use oncekey_store::{Claim, RecordSnapshot};
 use oncekey_testkit::store::{START, samples};
 
 /// The request that every client sends.
@@ -59,15 +59,13 @@ pub(super) struct Row {
     pub(super) cause: Option<Hashed<Cause>>,
     pub(super) transactional: bool,
     pub(super) response: Option<Response>,
-    /// Whether a queued request is stored with the record.
-    pub(super) has_request: bool,
 }
 
 impl Row {
-    fn new(record: &Record, response: Option<Response>, has_request: bool) -> Self {
+    fn new(record: &Record, response: Option<Response>) -> Self {
         let Record { state, owner, attempts, transactional, .. } = *record;
         let (token, cause) = (record.token.as_bytes()[0], record.cause.map(Hashed));
-        Self { state, token, owner, attempts, cause, transactional, response, has_request }
+        Self { state, token, owner, attempts, cause, transactional, response }
     }
 
     /// Time stands still, so a claim expires only with its owner's lease, and a record never does.
@@ -115,8 +113,7 @@ impl Store {
         let record = self.row.map(Row::record);
         match change::on_claim(record.as_ref().map(|record| (record, self.is_alive(record.owner))), claim, START) {
             ClaimChange::Put(record) => {
-                let has_request = claim.request.is_some() || self.row.is_some_and(|row| row.has_request);
-                self.row = Some(Row::new(&record, None, has_request));
+                self.row = Some(Row::new(&record, None));
                 Some(record.attempts)
             }
             ClaimChange::AlreadyGranted { attempt } => Some(attempt),
@@ -128,9 +125,7 @@ impl Store {
     pub(super) fn finish(&mut self, claim: u8, event: Event, response: Option<Response>) -> bool {
         let Some(row) = self.row else { return false };
         match change::on_outcome(&row.record(), token(claim), event, response.map(|sent| sent.status), START) {
-            OutcomeChange::Put(record) => {
-                self.row = Some(Row::new(&record, response, row.has_request && record.state == State::Unknown));
-            }
+            OutcomeChange::Put(record) => self.row = Some(Row::new(&record, response)),
             OutcomeChange::Delete => self.row = None,
             OutcomeChange::AlreadyWritten(_) => {}
             OutcomeChange::Fenced => return false,
@@ -138,19 +133,11 @@ impl Store {
         true
     }
 
-    /// Returns `false` if the claim was lost.
-    pub(super) fn requeue(&mut self, claim: u8, attempts: u32) -> bool {
-        let schedule = RetrySchedule { delay: std::time::Duration::ZERO, attempts };
-        let row = self.row.filter(|row| row.has_request);
-        let record = row.and_then(|row| change::on_reschedule(&row.record(), token(claim), schedule, START));
-        record.inspect(|record| self.row = Some(Row::new(record, None, true))).is_some()
-    }
-
-    /// Ends an expired claim. As on PostgreSQL, a queued transaction is left to the workers.
+    /// Ends an expired claim.
     pub(super) fn sweep(&mut self) -> Option<()> {
         let row = self.row?;
         let record = change::on_claim_expiry(&row.record(), self.is_alive(row.owner), START)?;
-        let is_left = row.has_request && record.state == State::Failed;
-        (!is_left).then(|| self.row = Some(Row::new(&record, None, row.has_request)))
+        self.row = Some(Row::new(&record, None));
+        Some(())
     }
 }

@@ -1,19 +1,18 @@
 //! The state of two nodes, the store, the network and the upstream, and the steps that change it.
 //!
-//! This stands in for the I/O of `leader`, `writer`, `attempt` and `worker`. The decisions are the real ones.
+//! This stands in for the I/O of `leader`, `writer` and `attempt`. The decisions are the real ones.
 
 use std::time::Duration;
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Cause, Event, OwnerId, State, transition};
-use oncekey_store::{Claim, ExpectedRecord, QueuedRequest, RecordSnapshot};
+use oncekey_store::{Claim, ExpectedRecord, RecordSnapshot};
 
 use super::store::{Hashed, REQUEST, Response, Row, Store, token};
 use super::{Flaw, Route};
 use crate::engine::NotExecuted;
 use crate::engine::call::{Classified, Failure};
 use crate::engine::decide::{Decision, DecisionContext, decide, is_running};
-use crate::engine::mode::ExecutionMode;
 use crate::engine::reply::{Replies, Reply};
 use crate::engine::settle::{Granted, Settlement, settle, settle_fenced};
 
@@ -22,11 +21,8 @@ use crate::engine::settle::{Granted, Settlement, settle, settle_fenced};
 pub(super) struct Intent {
     /// Set once a copy of the claim is in the network.
     token: Option<u8>,
-    /// For a worker, the token of the record that it reserved.
-    reserved: Option<u8>,
     replaces: Option<(u8, State)>,
     cause: Option<Hashed<Cause>>,
-    attempts: u32,
     waited: bool,
 }
 
@@ -62,7 +58,6 @@ pub(super) enum Step {
 pub(super) enum Write {
     Claim(OwnerId, Intent),
     Finish(u8, Hashed<Event>, Option<Response>),
-    Requeue(u8, u32),
 }
 
 #[derive(Clone, Debug, Default, Hash, PartialEq)]
@@ -81,10 +76,6 @@ pub(super) struct World {
     pub(super) effects: Vec<u8>,
     /// The distinct responses that clients were given as final.
     pub(super) responses: Vec<Response>,
-    /// Whether a client got a 202, and no operator has stepped in since.
-    pub(super) is_accepted: bool,
-    /// Whether the queued operation was purged, and has not been queued again.
-    pub(super) is_cancelled: bool,
 }
 
 /// # Nodes
@@ -110,26 +101,15 @@ impl World {
         };
     }
 
-    /// Acts on a record that prevented a claim, or that a worker reserved.
-    pub(super) fn on_existing(
-        &mut self,
-        route: &Route,
-        found: &RecordSnapshot,
-        reserved: Option<u8>,
-        waited: bool,
-    ) -> Step {
-        let is_same_request = reserved.is_none_or(|reserved| token(reserved) == found.record.token);
-        let context = DecisionContext { is_same_request, mode: &mode(route, reserved), trust_clock: true, waited };
-        match decide(found, &context, &route.policy) {
-            Decision::Reply(reply) if reserved.is_none() => self.reply(&reply),
-            Decision::Reply(_) => Step::Idle,
+    /// Acts on a record that prevented a claim.
+    fn on_existing(&mut self, route: &Route, found: &RecordSnapshot, waited: bool) -> Step {
+        match decide(found, DecisionContext { is_same_request: true, trust_clock: true, waited }, &route.policy) {
+            Decision::Reply(reply) => self.reply(&reply),
             Decision::WaitForOwner => Step::Claim(Intent { waited: true, ..Intent::default() }),
             Decision::Reclaim(reclaim) => Step::Claim(Intent {
                 token: None,
-                reserved,
                 replaces: Some((reclaim.expected.token.as_bytes()[0], reclaim.expected.state)),
                 cause: reclaim.cause.filter(|_| !route.has(Flaw::ForgetCause)).map(Hashed),
-                attempts: reclaim.attempts,
                 waited,
             }),
         }
@@ -139,27 +119,20 @@ impl World {
         let claim = intent.token.unwrap_or(self.last_token + 1);
         if let Some(number) = self.write_claim(route, self.owner(node), Intent { token: Some(claim), ..intent }) {
             self.last_token = self.last_token.max(claim);
-            if is_enqueue(route, intent) {
-                return self.reply(&Reply::Accepted { newly_queued: true });
-            }
             return Step::CheckAndSend(Attempt { token: claim, number, earlier_cause: intent.cause });
         }
-        self.abandon(route, intent);
+        self.abandon(intent);
         match self.store.read().filter(|found| found.record.token != token(claim)) {
-            Some(found) => self.on_existing(route, &found, intent.reserved, intent.waited),
+            Some(found) => self.on_existing(route, &found, intent.waited),
             None => Step::Idle,
         }
     }
 
     /// Sends the write that ends a claim of which a copy may have arrived, or may still arrive.
-    fn abandon(&mut self, route: &Route, intent: Intent) {
+    fn abandon(&mut self, intent: Intent) {
         let Some(claim) = intent.token else { return };
         let event = intent.cause.map_or(Event::Fail, |cause| Event::Revert(cause.0));
-        if intent.reserved.is_some() {
-            self.network.push(Write::Requeue(claim, intent.attempts));
-        } else if !is_enqueue(route, intent) || route.has(Flaw::AbandonEnqueue) {
-            self.network.push(Write::Finish(claim, Hashed(event), None));
-        }
+        self.network.push(Write::Finish(claim, Hashed(event), None));
     }
 
     /// A lapse counts from the first copy of a claim until the request is sent, even if the lease is renewed.
@@ -182,22 +155,6 @@ impl World {
 
     fn record(&mut self, route: &Route, attempt: Attempt, ending: Ending) -> Step {
         let (granted, settlement) = settle_attempt(route, attempt, ending);
-        let restore = Intent {
-            token: Some(self.last_token + 1),
-            replaces: Some((attempt.token, State::Unknown)),
-            ..Intent::default()
-        };
-        if settlement.requeue.is_some_and(|attempts| self.store.requeue(attempt.token, attempts)) {
-            return Step::Idle;
-        } else if settlement.requeue.is_some()
-            && self.store.row.is_some()
-            && self
-                .write_claim(route, OwnerId::UNASSIGNED, Intent { cause: attempt.earlier_cause, ..restore })
-                .is_some()
-        {
-            self.last_token += 1;
-            return Step::Idle;
-        }
         let claim = self.store.row.filter(|_| route.has(Flaw::NoFencing)).map_or(attempt.token, |row| row.token);
         let sent = settlement.sent.as_deref().map(Response::of);
         let recorded = settlement.outcome.response.as_deref().map(Response::of);
@@ -220,26 +177,19 @@ impl World {
     /// The node's next write gets no acknowledgement. The node sends it again, or gives up.
     pub(super) fn lose_write(&mut self, route: &Route, node: usize, gives_up: bool) -> Option<()> {
         match self.steps[node] {
-            // An enqueue is never sent twice.
-            Step::Claim(intent) if gives_up || !is_enqueue(route, intent) => {
+            Step::Claim(intent) => {
                 self.last_token += u8::from(intent.token.is_none());
                 let intent = Intent { token: intent.token.or(Some(self.last_token)), ..intent };
                 self.network.push(Write::Claim(self.owner(node), Intent { waited: false, ..intent }));
                 self.steps[node] = Step::Claim(intent);
                 if gives_up {
-                    self.abandon(route, intent);
+                    self.abandon(intent);
                 }
             }
             Step::Record(attempt, ending) => {
-                let (_, Settlement { outcome, requeue, .. }) = settle_attempt(route, attempt, ending);
-                self.network.push(match requeue {
-                    Some(attempts) => Write::Requeue(attempt.token, attempts),
-                    None => Write::Finish(
-                        attempt.token,
-                        Hashed(outcome.event),
-                        outcome.response.as_deref().map(Response::of),
-                    ),
-                });
+                let (_, Settlement { outcome, .. }) = settle_attempt(route, attempt, ending);
+                let response = outcome.response.as_deref().map(Response::of);
+                self.network.push(Write::Finish(attempt.token, Hashed(outcome.event), response));
             }
             _ => return None,
         }
@@ -250,10 +200,8 @@ impl World {
     }
 
     fn reply(&mut self, reply: &Reply) -> Step {
-        match reply {
-            Reply::Replayed { response, retryable: false, .. } => self.deliver(Response::of(response)),
-            Reply::Accepted { .. } => self.is_accepted = true,
-            _ => {}
+        if let Reply::Replayed { response, retryable: false, .. } = reply {
+            self.deliver(Response::of(response));
         }
         Step::Idle
     }
@@ -271,28 +219,22 @@ impl World {
         match self.network.remove(index) {
             Write::Claim(owner, intent) => _ = self.write_claim(route, owner, intent),
             Write::Finish(claim, event, response) => _ = self.store.finish(claim, event.0, response),
-            Write::Requeue(claim, attempts) => _ = self.store.requeue(claim, attempts),
         }
     }
 
     fn write_claim(&mut self, route: &Route, owner: OwnerId, intent: Intent) -> Option<u32> {
-        let is_enqueue = is_enqueue(route, intent);
         let mut replaces = intent.replaces;
         if route.has(Flaw::NoCompareAndSet) && replaces.is_some() {
             replaces = self.store.row.map(|row| (row.token, row.state));
         }
-        let granted = self.store.claim(&Claim {
+        self.store.claim(&Claim {
             token: token(intent.token.unwrap()),
-            owner: if is_enqueue { OwnerId::UNASSIGNED } else { owner },
+            owner,
             replaces: replaces.map(|(claim, state)| ExpectedRecord { token: token(claim), state, expired: false }),
             cause: intent.cause.map(|cause| cause.0),
-            must_exist: intent.reserved.is_some() && !route.has(Flaw::WorkerCreatesRecord),
-            transactional: route.policy.transactional && !is_enqueue,
-            request: is_enqueue.then(|| QueuedRequest("".into())),
+            transactional: route.policy.transactional,
             ..REQUEST.clone()
-        });
-        self.is_cancelled &= !(is_enqueue && granted.is_some());
-        granted
+        })
     }
 
     /// A request takes effect. A transaction commits only under the condition of `oncekey.complete`.
@@ -340,36 +282,22 @@ impl World {
             (Event::ResolveCompleted, u8::MAX, Some(Response { status: 200, body: 0 }))
         };
         let state = transition(Some(row.state), event, true).ok()?;
-        self.store.row = Some(Row { state, token, response, cause: None, has_request: false, ..row });
-        self.is_accepted = false;
+        self.store.row = Some(Row { state, token, response, cause: None, ..row });
         Some(())
     }
 
     /// The operator purges a record that is not running, and whose operation has had no effect.
     pub(super) fn purge(&mut self, route: &Route) -> Option<()> {
-        let found = self.store.read().filter(|found| !is_running(found) && self.effects.is_empty())?;
+        self.store.read().filter(|found| !is_running(found) && self.effects.is_empty())?;
         self.wait_for_upstream(route);
         self.store.row = None;
         self.responses.clear();
-        (self.is_accepted, self.is_cancelled) = (false, found.record.is_queued());
         Some(())
     }
 
     /// An operator frees a key only once the upstream has stopped working on it. A transaction needs no such care.
     fn wait_for_upstream(&mut self, route: &Route) {
         self.executing.retain(|_| route.policy.transactional);
-    }
-}
-
-fn is_enqueue(route: &Route, intent: Intent) -> bool {
-    route.is_queued && intent.reserved.is_none()
-}
-
-fn mode(route: &Route, reserved: Option<u8>) -> ExecutionMode {
-    match reserved {
-        Some(reserved) => ExecutionMode::Dequeued(token(reserved)),
-        None if route.is_queued => ExecutionMode::Enqueue(QueuedRequest("".into())),
-        None => ExecutionMode::Immediate,
     }
 }
 
@@ -387,7 +315,6 @@ fn settle_attempt(route: &Route, attempt: Attempt, ending: Ending) -> (Granted, 
         token: token(attempt.token),
         number: attempt.number,
         earlier_cause: attempt.earlier_cause.map(|cause| cause.0),
-        is_queued: route.is_queued,
         age: Duration::ZERO,
     };
     (granted, settle(&route.policy, granted, result.as_ref()))

@@ -136,7 +136,6 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 /// - `replay BODY`: the call got a recorded response.
 /// - `waited BODY`: the call waited for another execution and got its response.
 /// - `fail open N`: this call ran execution N without a claim.
-/// - `accepted`: this call queued the operation. `accepted before`: an earlier call did.
 /// - `unknown, recoverable`: the outcome is unknown, but a retry can resolve it.
 pub(crate) fn describe(outcome: &CallResult) -> String {
     let run = |response: &http::Response<_>| *response.extensions().get::<u32>().expect("a run number");
@@ -160,8 +159,6 @@ fn describe_shared(outcome: &Reply) -> String {
             format!("{} {body}", if *waited { "waited" } else { "replay" })
         }
         Reply::InProgress => "in progress".to_owned(),
-        Reply::Accepted { newly_queued: true } => "accepted".to_owned(),
-        Reply::Accepted { newly_queued: false } => "already accepted".to_owned(),
         Reply::KeyReused => "mismatch".to_owned(),
         Reply::Unknown { recoverable: false } => "unknown".to_owned(),
         Reply::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),

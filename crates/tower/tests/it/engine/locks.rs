@@ -5,15 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use oncekey_core::OperationId;
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
-use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
+use oncekey_store::{OperationLocks, StoreHandle};
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use oncekey_testkit::with;
-use oncekey_tower::internal::{Call, Engine, ExecutionMode};
+use oncekey_tower::internal::Engine;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
@@ -192,43 +191,6 @@ async fn expired_claim_is_taken_over_while_its_owner_reaches_the_locks() {
             advance_time(Duration::from_millis(500)).await;
         }
         assert_eq!(send(&peer, call()).await, "executed run 2", "{failing:?}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn stale_lock_does_not_accept_an_operation() {
-    let (fixture, upstream) = (Fixture::new(), Upstream::new());
-    let locks = MemoryLocks { loses_unlocks: true, ..MemoryLocks::default() };
-    let store = StoreHandle::from(fixture.store.clone());
-    let [owner, peer] = nodes(&fixture, store, &locks).await;
-    upstream.push(Behavior::RELEASE);
-    owner.run(upstream.call("k")).await;
-
-    // The leader's client disconnects while it waits for the lock, so the leader stores nothing.
-    let leader = spawn(&peer, upstream.call_with_policy("k", long_wait_policy()));
-    run_until_idle().await;
-    leader.abort();
-    let mode = ExecutionMode::Enqueue(QueuedRequest(Bytes::from_static(b"request")));
-    assert_eq!(send(&peer, Call { mode, ..upstream.call_with_policy("k", long_wait_policy()) }).await, "accepted");
-    assert!(fixture.snapshot("k").await.is_some());
-}
-
-/// A poll reads the record, so a client can know the outcome while the owner is still freeing its lock.
-#[tokio::test(start_paused = true)]
-async fn queued_request_gets_an_outcome_that_is_written_before_the_unlock() {
-    for (behavior, expected) in
-        [(Behavior::COMPLETE, "replay run 1"), (Behavior::FAIL, "accepted"), (Behavior::Disconnect, "unknown")]
-    {
-        let (fixture, upstream) = (Fixture::new(), Upstream::new());
-        let locks = MemoryLocks { unlock_delay: Some(Duration::from_secs(1)), ..MemoryLocks::default() };
-        let [owner, _] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
-        let (first, gate) = start_gated(&owner, &upstream, upstream.call("k"), behavior).await;
-        gate.open();
-        run_until_idle().await;
-        assert!(!first.is_finished());
-
-        let mode = ExecutionMode::Enqueue(QueuedRequest(Bytes::from_static(b"request")));
-        assert_eq!(send(&owner, Call { mode, ..upstream.call_with_policy("k", long_wait_policy()) }).await, expected);
     }
 }
 

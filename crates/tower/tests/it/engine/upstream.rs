@@ -16,9 +16,7 @@ use oncekey_core::{Cause, Fingerprint, Recipe};
 use oncekey_testkit::store::{Gate, samples};
 use oncekey_testkit::with;
 use oncekey_tower::ResponseBody;
-use oncekey_tower::internal::{
-    Attempt, Call, Classified, Execution, ExecutionMode, Failure, Handler, NotExecuted, ResponseStream,
-};
+use oncekey_tower::internal::{Attempt, Call, Classified, Execution, Failure, Handler, NotExecuted, ResponseStream};
 use parking_lot::Mutex;
 
 /// The behavior of one execution.
@@ -108,7 +106,6 @@ impl Upstream {
             origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
             policy: Arc::new(policy),
             handler: Box::new(self.handler()),
-            mode: ExecutionMode::Immediate,
             timers: Arc::default(),
         }
     }

@@ -1,7 +1,7 @@
 //! CORS headers on replays and generated responses.
 
 use http::{Request, Response};
-use oncekey_tower::{AllowedOrigin, AsyncMode, Cors, Idempotency, ResponseBody};
+use oncekey_tower::{AllowedOrigin, Cors, Idempotency, ResponseBody};
 use tower::Layer as _;
 
 use crate::layer::bodies::full;
@@ -14,7 +14,7 @@ const ALLOW_ORIGIN: &str = "access-control-allow-origin";
 /// Builds a layer that allows `origins`, around a service whose own CORS header always names [`SHOP`].
 async fn service(origins: &[&str]) -> Idempotency<Upstream> {
     let cors = Cors::new(origins.iter().map(|origin| origin.parse().unwrap())).allow_credentials(true);
-    let builder = builder().route(orders().async_mode(AsyncMode::Allowed)).enqueue_only().cors(cors);
+    let builder = builder().route(orders()).cors(cors);
     builder.build().await.unwrap().layer().layer(Upstream::respond_with(|| {
         let response = Response::builder().header(ALLOW_ORIGIN, SHOP).header("Vary", "Cookie");
         response.header("Access-Control-Expose-Headers", "X-Order").body(full("")).unwrap()
@@ -68,14 +68,16 @@ async fn shared_failure_has_cors_headers_for_the_waiter() {
 
 #[tokio::test(start_paused = true)]
 async fn generated_responses_have_cors_headers() {
-    let mut service = service(&[ADMIN]).await;
+    let cors = Cors::new([ADMIN.parse().unwrap()]).allow_credentials(true);
+    let oncekey = builder().route(orders().response_timeout(SECOND)).cors(cors).build().await.unwrap();
+    let mut service = oncekey.layer().layer(Upstream::hanging());
     let poll = |key| Request::get(format!("/oncekey/operations/{}", id(key))).header("X-Account-Id", "acc-1");
-    let queued = post("k").header("Prefer", "respond-async");
     // The key `a b` is invalid because it contains a space.
-    for (request, status) in [(post("a b"), 400), (queued, 202), (poll("k"), 200), (poll("other"), 404)] {
+    for (request, status) in [(post("a b"), 400), (post("k"), 202), (poll("k"), 200), (poll("other"), 404)] {
         let response = send(&mut service, request, ADMIN).await;
         assert_eq!((response.status().as_u16(), header_values(&response, ALLOW_ORIGIN)), (status, vec![ADMIN]));
         assert_eq!(header_values(&response, "access-control-allow-credentials"), ["true"]);
+        assert!(header_values(&response, "access-control-expose-headers").concat().contains("Location"));
     }
 }
 

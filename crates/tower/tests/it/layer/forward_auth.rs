@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::{HeaderMap, Request, Response, request};
 use http_body_util::BodyExt;
 use oncekey_core::problem::Profile;
-use oncekey_tower::{AsyncMode, BuildError, ForwardAuth, RequestBody, Route, ScopeExtractor};
+use oncekey_tower::{BuildError, ForwardAuth, RequestBody, Route, ScopeExtractor};
 use parking_lot::Mutex;
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -156,10 +156,10 @@ async fn shadow_mode_forwards_denied_requests() {
 
 #[tokio::test(start_paused = true)]
 async fn poll_is_authorized_as_the_original_request() {
-    let (harness, calls) = start(orders().async_mode(AsyncMode::Always)).await;
+    let (harness, calls) = start(orders().response_timeout(MINUTE)).await;
     assert_eq!(harness.send(with_token(post("k"), "401")).await.status(), 401);
-    let accepted = harness.send(with_token(post("k"), "ann.1")).await;
-    let location = header_values(&accepted, "location")[0];
+    let response = harness.send(with_token(post("k"), "ann.1")).await;
+    let location = &format!("/oncekey/operations/{}", header_values(&response, "oncekey-operation-id")[0]);
     let missing = format!("/oncekey/operations/{}", id("missing"));
     assert_eq!(harness.send(with_token(Request::get(location), "ann.2")).await.status(), 200);
     let call = calls.lock().pop().unwrap();
@@ -170,7 +170,7 @@ async fn poll_is_authorized_as_the_original_request() {
             assert_eq!(harness.send(with_token(Request::get(path), token)).await.status(), status, "{token}");
             let asked = calls.lock().pop().unwrap();
             assert!(
-                status == 503 || asked["x-forwarded-uri"] == path,
+                status == 503 || asked["x-forwarded-uri"] == *path,
                 "a login redirect must not name the operation's path"
             );
         }

@@ -155,13 +155,13 @@ async fn wraps_hyper_service() {
 
 #[cfg(feature = "axum")]
 mod nested_routers {
-    use axum::extract::{OriginalUri, Path};
+    use axum::extract::OriginalUri;
     use http::Uri;
-    use oncekey_testkit::wait_until;
-    use oncekey_tower::{AsyncMode, OncekeyBuilder, Route};
+    use oncekey_testkit::store::advance_time;
+    use oncekey_tower::{OncekeyBuilder, Route};
 
     use super::*;
-    use crate::layer::harness::{account_scope, header_values, id};
+    use crate::layer::harness::{SECOND, account_scope, header_values, id};
 
     /// Responds with the URI that the handler sees.
     fn api() -> Router {
@@ -223,15 +223,25 @@ mod nested_routers {
         }))
     }
 
-    /// Queues a request and follows its `Location` to the worker's response.
-    async fn run_queued(app: &Router, uri: &str) -> String {
+    /// Returns a handler that outlasts the `response_timeout` of [`with_polls`].
+    fn slow(respond: fn(Uri, Uri) -> String) -> axum::routing::MethodRouter {
+        post(async move |OriginalUri(original): OriginalUri, uri: Uri| {
+            advance_time(3 * SECOND).await;
+            respond(original, uri)
+        })
+    }
+
+    fn slow_api() -> Router {
+        Router::new().route("/orders", slow(|_, uri| uri.to_string()))
+    }
+
+    /// Sends a request and follows its `Location` to the handler's response.
+    async fn send_and_poll(app: &Router, uri: &str) -> String {
         let accepted = app.clone().oneshot(order(uri, Some("k"))).await.unwrap();
         assert_eq!(accepted.status(), 202, "{uri}");
-        let location = header_values(&accepted, "Location")[0];
-        let Reply { status, body, .. } = wait_until("the worker's response", async || {
-            Some(send(app, poll(&format!("{location}/response"), "acc-1")).await).filter(|reply| reply.status != 202)
-        })
-        .await;
+        let mut request = poll(&format!("{}/response", header_values(&accepted, "Location")[0]), "acc-1");
+        request.headers_mut().insert("prefer", "wait=30".parse().unwrap());
+        let Reply { status, body, .. } = send(app, request).await;
         assert_eq!(status, 200, "{uri}");
         body
     }
@@ -240,17 +250,17 @@ mod nested_routers {
         Request::get(url).header("X-Account-Id", account).body(Body::empty()).unwrap()
     }
 
-    fn queueing(pattern: &str) -> OncekeyBuilder {
-        builder().route(Route::post(pattern).async_mode(AsyncMode::Always))
+    fn with_polls(pattern: &str) -> OncekeyBuilder {
+        builder().route(Route::post(pattern).response_timeout(SECOND))
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn rewritten_path_is_protected() {
         for (pattern, path) in [("/orders", "/orders/"), ("/orders", "/a/orders/"), ("/a/orders", "/a/orders/")] {
-            let oncekey = queueing(pattern).workers(1, api()).build().await.unwrap();
-            let api = api().layer(oncekey.layer());
+            let oncekey = with_polls(pattern).build().await.unwrap();
+            let api = slow_api().layer(oncekey.layer());
             let app = trim_slash(api.clone().nest("/a", api));
-            assert_eq!(run_queued(&app, path).await, "/orders");
+            assert_eq!(send_and_poll(&app, path).await, "/orders");
             assert_eq!(
                 send(&app, order(path, Some("k"))).await,
                 Reply { status: 200, replayed: true, body: "/orders".to_owned() }
@@ -258,30 +268,22 @@ mod nested_routers {
         }
     }
 
-    #[tokio::test]
-    async fn workers_call_nested_router_with_both_uris() {
-        let handler = async |OriginalUri(original): OriginalUri, uri: Uri| format!("{original} {uri}");
-        let api = Router::new().route("/orders", post(handler).get(async || "list"));
+    #[tokio::test(start_paused = true)]
+    async fn nested_router_gets_its_own_requests_and_not_the_polls() {
+        let api =
+            Router::new().route("/orders", slow(|original, uri| format!("{original} {uri}")).get(async || "list"));
         for pattern in ["/a/orders", "/orders"] {
-            let oncekey = queueing(pattern).workers(1, api.clone()).build().await.unwrap();
+            let oncekey = with_polls(pattern).build().await.unwrap();
             let app = nest_twice(api.clone().layer(oncekey.layer()));
-            assert_eq!(run_queued(&app, "/a/orders?q=1").await, "/a/orders?q=1 /orders?q=1");
+            assert_eq!(send_and_poll(&app, "/a/orders?q=1").await, "/a/orders?q=1 /orders?q=1");
             assert_eq!(send(&app, poll("/a/orders?q=1", "acc-1")).await.body, "list");
         }
     }
 
-    #[tokio::test]
-    async fn workers_at_root_route_by_prefix() {
-        let api = Router::new().route("/orders", post(async |Path(shop): Path<String>| shop));
-        let mount = |api| Router::new().nest("/{shop}", api);
-        let oncekey = queueing("/orders").workers_at_root(1, mount(api.clone())).build().await.unwrap();
-        assert_eq!(run_queued(&mount(api.layer(oncekey.layer())), "/tea/orders").await, "tea");
-    }
-
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn location_reports_status_to_owner_only() {
-        let oncekey = queueing("/orders").enqueue_only().build().await.unwrap();
-        let app = nest_twice(api().layer(oncekey.layer()));
+        let oncekey = with_polls("/orders").build().await.unwrap();
+        let app = nest_twice(slow_api().layer(oncekey.layer()));
         let location = format!("/a/orders?oncekey-operation={}", id("k"));
         for request in [order("/a/orders", Some("k")), poll(&format!("{location}/response"), "acc-1")] {
             assert_eq!(header_values(&app.clone().oneshot(request).await.unwrap(), "Location"), [&location]);
@@ -291,13 +293,13 @@ mod nested_routers {
         assert_eq!(send(&app, poll(&location, "acc-2")).await.status, 404);
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn location_never_names_another_host() {
         // A browser would resolve `//orders` to the host `orders`. The prefix `/.` keeps it a path.
-        let oncekey = queueing("/orders").enqueue_only().build().await.unwrap();
+        let oncekey = with_polls("/orders").build().await.unwrap();
         let mut request = order("/orders", Some("k"));
         request.extensions_mut().insert(OriginalUri(Uri::from_static("//orders")));
-        let accepted = api().layer(oncekey.layer()).oneshot(request).await.unwrap();
+        let accepted = slow_api().layer(oncekey.layer()).oneshot(request).await.unwrap();
         assert!(header_values(&accepted, "Location")[0].starts_with("/.//orders?"));
     }
 }

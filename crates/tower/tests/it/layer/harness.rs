@@ -55,6 +55,11 @@ impl Upstream {
         self.requests.lock().len()
     }
 
+    /// Never responds.
+    pub(crate) fn hanging() -> Self {
+        Self::new(|_| std::future::pending())
+    }
+
     /// Responds with 201 and the call count.
     pub(crate) fn counting() -> Self {
         Self::new(|number| async move { Ok(created(format!("run {}", number + 1))) })
@@ -342,4 +347,5 @@ pub(crate) fn problem<B>(response: &Response<B>) -> Option<&str> {
     }
 }
 
+pub(crate) const SECOND: Duration = Duration::from_secs(1);
 pub(crate) const MINUTE: Duration = Duration::from_mins(1);

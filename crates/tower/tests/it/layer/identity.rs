@@ -2,7 +2,7 @@
 
 use http::{HeaderMap, Request};
 use oncekey_tower::internal::Routes;
-use oncekey_tower::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, ScopeExtractor};
+use oncekey_tower::{InvalidScope, ResponseOptions, Route, RouteError, ScopeExtractor};
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -57,7 +57,7 @@ fn unreachable_scope_source_is_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn scope_by_path_separates_callers_and_paths() {
-    let route = route_at("/pay/{id}").scope_by_path().async_mode(AsyncMode::Allowed);
+    let route = route_at("/pay/{id}").scope_by_path().response_timeout(SECOND);
     let harness = Setup::with_route(route).start(Upstream::counting()).await;
     let request = |account, path| Request::post(path).header("Idempotency-Key", "k").header("X-Account-Id", account);
     for (account, path, expected) in
@@ -66,9 +66,10 @@ async fn scope_by_path_separates_callers_and_paths() {
         assert_eq!(harness.send(request(account, path).body(full("")).unwrap()).await.body(), expected);
     }
     assert_eq!(harness.send(request("a", "/PAY/%31").body(full("")).unwrap()).await.status(), 409);
-    let accepted = harness.send(request("a", "/pay/3").header("Prefer", "respond-async").body(full("")).unwrap()).await;
+    let response = harness.send(request("a", "/pay/3").body(full("")).unwrap()).await;
+    let url = format!("/oncekey/operations/{}", header_values(&response, "oncekey-operation-id")[0]);
     for (account, status) in [("a", 200), ("b", 404)] {
-        let poll = Request::get(header_values(&accepted, "location")[0]).header("X-Account-Id", account);
+        let poll = Request::get(&url).header("X-Account-Id", account);
         assert_eq!(harness.send(poll.body(full("")).unwrap()).await.status(), status);
     }
 }

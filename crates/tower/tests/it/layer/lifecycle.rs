@@ -8,7 +8,7 @@ use oncekey_core::policy::Policy;
 use oncekey_store::{MemoryStore, StoreHandle};
 use oncekey_testkit::wait_until;
 use oncekey_tower::internal::Routes;
-use oncekey_tower::{AsyncMode, BuildError, Idempotency, Oncekey, Route, RouteError, ScopeExtractor};
+use oncekey_tower::{BuildError, Idempotency, Oncekey, Route, RouteError, ScopeExtractor};
 use tower::{Layer, ServiceExt};
 
 use crate::layer::bodies::full;
@@ -106,28 +106,11 @@ async fn route_scope_overrides_instance_scope() {
     assert_eq!(problem(&send(&service, "k").await), Some("scope-missing"));
 }
 
-#[tokio::test]
-async fn async_route_requires_workers() {
-    for mode in [AsyncMode::Allowed, AsyncMode::Always] {
-        let builder = || builder().route(orders().async_mode(mode));
-        for invalid in [builder(), builder().workers(0, Upstream::counting())] {
-            let error = invalid.build().await.unwrap_err();
-            assert!(matches!(&error, BuildError::NoWorkers(route) if route == "/orders"), "{error}");
-        }
-    }
-}
-
-#[tokio::test]
-async fn enqueue_only_leaves_work_to_other_instance() {
-    let store = StoreHandle::from(MemoryStore::default());
-    let builder = || Oncekey::builder(store.clone(), account_scope()).route(orders().async_mode(AsyncMode::Always));
-    let producer = builder().enqueue_only().operations_path("/status").build().await.unwrap();
-    let service = producer.layer().layer(Upstream::counting());
+#[tokio::test(start_paused = true)]
+async fn operations_path_can_be_changed() {
+    let oncekey = builder().route(orders().response_timeout(SECOND)).operations_path("/status").build().await.unwrap();
+    let service = oncekey.layer().layer(Upstream::hanging());
     assert_eq!(header_values(&send(&service, "k").await, "Location"), [format!("/status/{}", id("k"))]);
-
-    let _consumer = builder().workers(1, Upstream::respond_with(|| created("worker"))).build().await.unwrap();
-    let response = wait_until("a replay", async || Some(send(&service, "k").await).filter(replayed)).await;
-    assert_eq!(response.body(), "worker");
 }
 
 #[tokio::test]

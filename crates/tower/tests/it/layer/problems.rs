@@ -198,7 +198,9 @@ async fn in_progress_response() {
         let headers: BTreeSet<_> =
             response.headers().iter().map(|(name, value)| (name.as_str(), value.as_bytes())).collect();
         let id = id("k").to_string();
-        let expected: [(&str, &[u8]); 6] = [
+        let location = format!("/oncekey/operations/{id}");
+        let expected: [(&str, &[u8]); 7] = [
+            ("location", location.as_bytes()),
             ("content-type", b"application/json"),
             ("cache-control", b"no-store"),
             ("retry-after", b"2"),

@@ -6,9 +6,9 @@
 use http::{Request, Response};
 use metrics_util::debugging::DebugValue;
 use oncekey_core::Recipe;
-use oncekey_core::problem::Profile;
+use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_tower::internal::Routes;
-use oncekey_tower::{AsyncMode, Route, RouteError, ScopeExtractor};
+use oncekey_tower::{ResponseOptions, Route, RouteError, ScopeExtractor};
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -123,8 +123,10 @@ async fn webhook_is_never_acknowledged_early() {
         let response = harness.send(event()).await;
         assert_eq!((response.status().as_u16(), problem(&response)), (503, Some("in-progress")));
     }
-    let queued = Routes::new(vec![webhook().async_mode(AsyncMode::Allowed)]);
-    assert!(matches!(queued, Err(RouteError::EarlyAcknowledgement(..))));
+    let mut format = ProblemFormat::new(Profile::Webhook);
+    format.in_progress = http::StatusCode::ACCEPTED;
+    let route = webhook().response_options(ResponseOptions::new(format, http::HeaderMap::new()));
+    assert!(matches!(Routes::new(vec![route]), Err(RouteError::EarlyAcknowledgement(..))));
 }
 
 #[tokio::test(start_paused = true)]

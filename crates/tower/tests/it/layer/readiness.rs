@@ -122,8 +122,7 @@ async fn readiness_timeout_counts_as_not_executed() {
     let (mut service, Setup { store, .. }) = protect(inner.clone()).await;
     let response = call(&mut service, order("k")).await;
     inner.set_readiness(Readiness::Pending);
-    // The client's wait and the wait for readiness both last `response_timeout`, so either can end first.
-    assert!(matches!(problem(&response.await.unwrap()), Some("in-progress" | "upstream-unreachable")));
+    assert_eq!(problem(&response.await.unwrap()), Some("upstream-unreachable"));
     advance_time(MINUTE).await;
     assert_eq!(store.get(id("k")).await.unwrap().unwrap().record.state, State::Failed);
     inner.set_readiness(Readiness::Ready);

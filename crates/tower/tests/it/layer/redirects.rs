@@ -7,8 +7,7 @@ use http::{Request, Response};
 use oncekey_core::policy::Timing;
 use oncekey_store::{AdminAction, Filter, Store as _};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, samples};
-use oncekey_tower::internal::{Engine, Settings};
-use oncekey_tower::{AsyncMode, Route};
+use oncekey_tower::Route;
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -236,7 +235,7 @@ async fn redirect_is_not_sent_before_it_is_recorded() {
 #[tokio::test(start_paused = true)]
 async fn store_failure_on_the_way_allows_a_retry() {
     // `Discard` stands for any update that no operator makes.
-    for op in [Op::Get, Op::Discard] {
+    for op in [Op::Get, Op::SetExpiry] {
         let harness = start(&["/new"]).await;
         send(&harness, "/old").await;
         harness.store.fail_next(op, Fault::NotApplied);
@@ -278,14 +277,16 @@ async fn next_record_has_its_own_id_but_the_same_key() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn queued_request_for_the_location_can_be_polled_by_its_owner() {
-    let harness = Setup::with_route(any_path().async_mode(AsyncMode::Always)).start(redirecting(&["/new"])).await;
-    let worker = Engine::start(harness.store.clone(), harness.clock.clone(), Settings::default()).await.unwrap();
-    worker.spawn_workers(1, harness.service.rebuild_fn());
+async fn request_for_the_location_can_be_polled_by_its_owner() {
+    let upstream = Upstream::new(|index| async move {
+        advance_time(2 * SECOND).await;
+        Ok(if index == 0 { redirect(307, "/new") } else { created("run 2") })
+    });
+    let harness = Setup::with_route(any_path().response_timeout(SECOND)).start(upstream).await;
     for (url, expected) in [("/old", "replay moved"), ("/new", "replay run 2")] {
         let accepted = harness.send(request(url, "order")).await;
         assert_eq!(accepted.status(), 202);
-        advance_time(Duration::from_secs(1)).await;
+        advance_time(Duration::from_secs(2)).await;
         let poll = |account| {
             let url = format!("{}/response", header_values(&accepted, "location")[0]);
             harness.send(Request::get(url).header("X-Account-Id", account).body(full("")).unwrap())

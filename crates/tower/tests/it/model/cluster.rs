@@ -16,23 +16,21 @@ use oncekey_core::record::Origin;
 use oncekey_core::{Namespace, OperationId, Recipe};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, Clock as _, Filter, FullRecord, ManualClock, MemoryStore, QueueEntry,
-    QueuedRequest, RecordSnapshot, ReservedOperation, Resolution, StoreHandle,
+    ActionResult, AdminAction, AdminCommand, Clock as _, Filter, ManualClock, RecordSnapshot, Resolution, StoreHandle,
 };
 use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
 use oncekey_testkit::with;
-use oncekey_tower::internal::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
+use oncekey_tower::internal::{Call, CallResult, Engine, Handler as _, Settings};
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::model::model::{MAX_ATTEMPTS, MOVED_BODY, ORIGINAL_BODY, OTHER_BODY, Request, TTL, UNKNOWN_TTL};
+use crate::model::model::{
+    MAX_ATTEMPTS, MOVED_BODY, ORIGINAL_BODY, OTHER_BODY, Request, TTL, UNKNOWN_TTL, check_finished,
+};
 use crate::model::network::{Connection, Network, Sender, SharedNetwork, key_of};
 use crate::model::steps::{Action, Key, Pick, Route, Step, Until, Upstream, namespace};
 
 const LEASE: Duration = Duration::from_secs(90);
-const WORKERS: usize = 16;
-/// Long enough for an idle worker to poll the queue.
-const WORKER_POLL: Duration = Duration::from_millis(500);
 /// Long enough for a node to retry a store call, or to poll for another node's outcome.
 const RETRY_DELAY: Duration = Duration::from_millis(80);
 /// More than the number of keys.
@@ -137,26 +135,12 @@ impl<'a> Cluster<'a> {
             run_until_idle(&runtime);
             self.run_store_calls();
         }
-        let own_connection = Arc::clone(&connection);
-        let rebuild = move |reserved: &ReservedOperation| {
-            let key = key_of(reserved.snapshot.record.identity.id());
-            let body = reserved.snapshot.record.fingerprint.digest()[0];
-            Ok(new_call(&own_connection, Request { key, body, queued: Some(reserved.request.clone()) }))
-        };
-        let engine = runtime.block_on(async {
-            let engine = starting.await.expect("join task").expect("start engine");
-            engine.spawn_workers(WORKERS, Arc::new(rebuild));
-            engine
-        });
+        let engine = runtime.block_on(starting).expect("join task").expect("start engine");
         Node { engine, connection, runtime }
     }
 
     fn open_store(&self, node: usize) -> StoreHandle {
-        self.encrypted(node, self.backend.stores[node].clone())
-    }
-
-    /// Adds a node's current encryption keys.
-    fn encrypted(&self, node: usize, store: StoreHandle) -> StoreHandle {
+        let store = self.backend.stores[node].clone();
         let Some(newest) = self.encryption_keys[namespace_of(node)] else { return store };
         // Pad each number to 44 characters, which form the Base64 encoding of a 32-byte key.
         let keys: Vec<_> = (0..=newest).rev().map(|number| format!("{number:042}A=")).collect();
@@ -187,21 +171,15 @@ impl<'a> Cluster<'a> {
         }
         let body = if key.is_moved { MOVED_BODY } else { ORIGINAL_BODY };
         match step.action {
-            Action::Request => self.send(node, key, body, ExecutionMode::Immediate),
-            Action::RequestOtherBody => self.send(node, key, OTHER_BODY, ExecutionMode::Immediate),
+            Action::Request => self.send(node, key, body),
+            Action::RequestOtherBody => self.send(node, key, OTHER_BODY),
             Action::Duplicates => {
                 // Two calls on each of two nodes, so that duplicates meet both within a node and in the
                 // store.
                 for node in [node, peer_of(node), node, peer_of(node)] {
-                    self.send(node, key, body, ExecutionMode::Immediate);
+                    self.send(node, key, body);
                 }
             }
-            Action::Enqueue => {
-                // Unique bytes let the model tell this request from a purged one with the same key.
-                let unique = QueuedRequest(samples::token().as_bytes().to_vec().into());
-                self.send(node, key, body, ExecutionMode::Enqueue(unique));
-            }
-            Action::Work => self.work(node),
             Action::Respond(pick) => drop(take(&mut self.network.lock().held_responses, pick)),
             Action::Deliver(pick) => _ = self.deliver(pick),
             Action::Crash => self.crash(node),
@@ -235,7 +213,7 @@ impl<'a> Cluster<'a> {
         self.check_changed_records();
     }
 
-    /// Ends all faults, and checks that the queued operations run and that no key is stuck.
+    /// Ends all faults, and checks that no key is stuck.
     pub(crate) fn finish(mut self) {
         self.active = ALL_NODES;
         {
@@ -247,19 +225,14 @@ impl<'a> Cluster<'a> {
         }
         self.settle();
         while self.deliver(Pick::Oldest) {}
-        // Each wait lasts a third of a lease. Live nodes renew their leases in between, while
-        // reservations and the claims of crashed nodes expire.
+        // Each wait lasts a third of a lease. Live nodes renew their leases in between, while the claims of crashed
+        // nodes expire.
         for _ in 0..3 {
             self.wait(Until::Timeouts);
         }
-        // Poll twice in each namespace. The PostgreSQL store resumes its queue scan where the last one
-        // stopped, so the first poll can miss an operation whose write was delayed.
-        for node in [0, 0, 2, 2] {
-            self.work(node);
-        }
         for key in Key::all() {
             let found = self.get(nodes_of(key.namespace).start, key);
-            self.network.lock().check(key, |model, _| model.check_finished(found.as_ref()));
+            self.network.lock().check(key, |_, _| check_finished(found.as_ref()));
         }
         self.network.lock().changed.extend(Key::all());
         self.check_changed_records();
@@ -294,9 +267,9 @@ impl<'a> Cluster<'a> {
         self.settle();
     }
 
-    fn send(&self, node: usize, key: Key, body: u8, mode: ExecutionMode) {
+    fn send(&self, node: usize, key: Key, body: u8) {
         let [first, moved] = key.chain();
-        let call = Call { mode, ..new_call(&self.nodes[node].connection, Request { key: first, body, queued: None }) };
+        let call = new_call(&self.nodes[node].connection, Request { key: first, body });
         let (engine, network) = (self.nodes[node].engine.clone(), Arc::clone(&self.network));
         self.nodes[node].runtime.spawn(async move {
             if let CallResult::Reply(outcome) = engine.run(call).await {
@@ -306,14 +279,6 @@ impl<'a> Cluster<'a> {
                 }
             }
         });
-    }
-
-    fn work(&self, node: usize) {
-        let Node { connection, runtime, .. } = &self.nodes[node];
-        *connection.may_reserve.lock() = true;
-        runtime.block_on(tokio::time::advance(WORKER_POLL));
-        self.settle();
-        *connection.may_reserve.lock() = false;
     }
 
     /// Delivers one delayed store call or reply. Returns `false` if there is none.
@@ -373,8 +338,6 @@ impl<'a> Cluster<'a> {
             let matches = key.namespace == namespace_of(node) && scope.is_none_or(|scope| scope == key.scope);
             if ids.contains(&key.identity().id()) {
                 assert!(matches, "a purge in another namespace or scope selected {key:?}");
-            } else {
-                assert!(!(matches && self.network.lock().models[&key].must_run()), "a purge missed the queued {key:?}");
             }
         }
         self.apply(node, &ids, &AdminCommand { filter: Some(filter), ..samples::command(AdminAction::Purge) });
@@ -422,25 +385,11 @@ impl<'a> Cluster<'a> {
         self.backend.call(self.store(node).get(key.identity().id())).expect("read record")
     }
 
-    /// Returns a queued request as a worker would receive it. To leave the operation unreserved, this
-    /// reserves a copy of it in another store.
-    async fn read_request(&self, node: usize, id: OperationId) -> Option<QueuedRequest> {
-        let store = self.store(node);
-        let record = store.backend().get(id).await.ok()??.record;
-        let queued = Some(QueueEntry { due: None, ..store.backend().queue_entry(id).await.ok()?? });
-        let copy = self.encrypted(node, MemoryStore::default().with_namespace(store.namespace().clone()).into());
-        copy.import(vec![FullRecord { record, response: None, queued }]).await.ok()?;
-        Some(copy.reserve(1, TTL, None).await.ok()?.pop()?.request)
-    }
-
     fn check_changed_records(&self) {
         let changed = std::mem::take(&mut self.network.lock().changed);
         for key in changed {
             let found = self.get(nodes_of(key.namespace).start, key);
-            let must_run = self.network.lock().models[&key].must_run();
-            let read = self.read_request(nodes_of(key.namespace).start, key.identity().id());
-            let request = if must_run { self.backend.call(read) } else { None };
-            self.network.lock().check(key, |model, now| model.check_stored(found.as_ref(), request.as_ref(), now));
+            self.network.lock().check(key, |model, now| model.check_stored(found.as_ref(), now));
         }
         let mut network = self.network.lock();
         if network.delayed.is_empty() {
@@ -480,7 +429,6 @@ fn new_call(connection: &Arc<Connection>, request: Request) -> Call {
             max_attempts = MAX_ATTEMPTS
         )),
         handler,
-        mode: ExecutionMode::Immediate,
         timers: Arc::default(),
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use oncekey_core::{EffectiveState, OwnerId, RecordedResponse, Timestamp, Token, effective_state};
-use oncekey_store::{QueuedRequest, RecordSnapshot};
+use oncekey_store::RecordSnapshot;
 use oncekey_testkit::store::samples;
 use oncekey_tower::internal::Reply;
 
@@ -31,19 +31,16 @@ fn ensure(holds: bool, violation: &'static str) -> CheckResult {
 }
 
 /// A request as it reaches the upstream.
-#[derive(Clone)]
+#[derive(Clone, Copy)]
 pub(crate) struct Request {
     pub(crate) key: Key,
     /// Stands for the request body. Different numbers have different fingerprints.
     pub(crate) body: u8,
-    /// The stored request, if a worker sent it.
-    pub(crate) queued: Option<QueuedRequest>,
 }
 
 /// The history of one key. The `on_*` methods record events, and the `check_*` methods compare an
 /// observation with that history.
 #[derive(Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct KeyModel {
     /// The latest side effect, until a response is recorded or an operator purges or resolves the key.
     effect: Option<Effect>,
@@ -53,16 +50,10 @@ pub(crate) struct KeyModel {
     replayable: Vec<RecordedResponse>,
     /// Every response for this key, with the body of its request. An operator's response has none.
     responses: Vec<(RecordedResponse, Option<u8>)>,
-    /// The only request that a worker may send.
-    queued_request: Option<QueuedRequest>,
-    /// Whether a worker still has to send it.
-    must_run: bool,
     /// The claim that has neither ended nor been lost.
     claim: Option<(Token, OwnerId)>,
     /// Whether that claim's request has been sent.
     is_sent: bool,
-    /// The last claim that returned its operation to the queue.
-    requeued: Option<Token>,
     /// Whether anything has happened that justifies an unknown outcome.
     may_be_unknown: bool,
     /// Whether this record follows a redirect, which must then last as long as its effect and its response.
@@ -94,14 +85,7 @@ impl KeyModel {
     }
 
     /// Checks and notes a request that reached the upstream.
-    pub(crate) fn on_sent(
-        &mut self,
-        request: &Request,
-        attempt: u32,
-        upstream: Upstream,
-        now: Timestamp,
-    ) -> CheckResult {
-        ensure(request.queued.is_none() || request.queued == self.queued_request, "a cancelled operation ran")?;
+    pub(crate) fn on_sent(&mut self, request: Request, upstream: Upstream, now: Timestamp) -> CheckResult {
         ensure(self.recorded(now).is_none(), "a completed operation ran again")?;
         ensure(!self.is_sent, "an operation ran twice at once")?;
         if let Some(effect) = self.effect(now) {
@@ -113,8 +97,6 @@ impl KeyModel {
         }
         self.is_sent = self.claim.is_some();
         self.may_be_unknown |= upstream == Upstream::Disconnects && request.key.route != Route::Transactional;
-        // A queued operation must be sent again only if it was throttled and has attempts left.
-        self.must_run &= upstream == Upstream::Throttles && attempt < MAX_ATTEMPTS;
         Ok(())
     }
 
@@ -135,24 +117,8 @@ impl KeyModel {
         }
     }
 
-    /// Notes a queued request. A retry of an unknown outcome is not required to run, because it may
-    /// expire together with the unknown record.
-    pub(crate) fn on_enqueued(&mut self, request: QueuedRequest, retries_unknown: bool) {
-        self.queued_request = Some(request);
-        self.must_run = !retries_unknown;
-    }
-
     pub(crate) fn on_claimed(&mut self, token: Token, owner: OwnerId) {
-        // A requeued record keeps its token, so the store reports a delayed duplicate of that claim as
-        // granted. The record stays queued, so the model must not treat the operation as running.
-        if self.requeued != Some(token) {
-            self.claim = Some((token, owner));
-        }
-    }
-
-    pub(crate) fn on_requeued(&mut self, token: Token) {
-        self.requeued = Some(token);
-        self.on_claim_ended(token);
+        self.claim = Some((token, owner));
     }
 
     pub(crate) fn on_claim_ended(&mut self, token: Token) {
@@ -166,7 +132,6 @@ impl KeyModel {
     pub(crate) fn on_owners_lost(&mut self, is_lost: impl Fn(OwnerId) -> bool) {
         if self.claim.take_if(|(_, owner)| is_lost(*owner)).is_some() {
             self.is_sent = false;
-            self.must_run = false;
             self.may_be_unknown = true;
         }
     }
@@ -178,7 +143,7 @@ impl KeyModel {
         ensure(self.recorded(now).is_none(), "a recorded response was overwritten")?;
         self.recorded = Some((response.clone(), now.after(TTL)));
         self.replayable.push(response.clone());
-        self.clear_pending();
+        self.effect = None;
         Ok(())
     }
 
@@ -208,21 +173,14 @@ impl KeyModel {
 
     /// Returns whether an execution or its outcome is still to come.
     pub(crate) fn is_pending(&self) -> bool {
-        self.claim.is_some() || self.queued_request.is_some()
+        self.claim.is_some()
     }
 
-    /// Notes a purge or a resolution. Either dismisses earlier effects and cancels queued work.
+    /// Notes a purge or a resolution. Either dismisses earlier effects.
     pub(crate) fn on_operator_change(&mut self) -> CheckResult {
         self.recorded = None;
-        self.clear_pending();
-        ensure(self.claim.is_none(), "an operator changed a running operation")
-    }
-
-    /// Forgets the pending side effect and any queued request.
-    fn clear_pending(&mut self) {
         self.effect = None;
-        self.queued_request = None;
-        self.must_run = false;
+        ensure(self.claim.is_none(), "an operator changed a running operation")
     }
 
     /// Notes that all delayed store replies have arrived. No node can still receive a purged or expired
@@ -231,33 +189,21 @@ impl KeyModel {
         self.replayable = Vec::from_iter(self.recorded(now).cloned());
     }
 
-    pub(crate) fn must_run(&self) -> bool {
-        self.must_run
-    }
-
-    /// Checks that the stored record and queued request agree with the key's history.
-    pub(crate) fn check_stored(
-        &self,
-        found: Option<&RecordSnapshot>,
-        request: Option<&QueuedRequest>,
-        now: Timestamp,
-    ) -> CheckResult {
+    /// Checks that the stored record agrees with the key's history.
+    pub(crate) fn check_stored(&self, found: Option<&RecordSnapshot>, now: Timestamp) -> CheckResult {
         let state = state_of(found);
         ensure(!found.is_some_and(RecordSnapshot::is_encrypted), "a record cannot be decrypted")?;
         let response = found.and_then(|found| found.response.as_deref()).filter(|_| state == EffectiveState::Completed);
         ensure(response == self.recorded(now), "the stored response is not the recorded one")?;
         let is_free = matches!(state, EffectiveState::Absent | EffectiveState::Failed);
         ensure(!is_free || self.effect(now).is_none(), "a possible effect was forgotten")?;
-        ensure(state != EffectiveState::Unknown || self.may_be_unknown, "an outcome is unknown without a reason")?;
-        ensure(!self.must_run || request == self.queued_request.as_ref(), "a queued request is lost or unreadable")
+        ensure(state != EffectiveState::Unknown || self.may_be_unknown, "an outcome is unknown without a reason")
     }
+}
 
-    /// Checks that nothing is left to do once all faults have ended and the workers have had their turn.
-    pub(crate) fn check_finished(&self, found: Option<&RecordSnapshot>) -> CheckResult {
-        let state = state_of(found);
-        ensure(!self.must_run && state != EffectiveState::Queued, "a queued operation never ran")?;
-        ensure(state != EffectiveState::Processing, "a key is stuck although nothing is running")
-    }
+/// Checks that nothing is left to do once all faults have ended.
+pub(crate) fn check_finished(found: Option<&RecordSnapshot>) -> CheckResult {
+    ensure(state_of(found) != EffectiveState::Processing, "a key is stuck although nothing is running")
 }
 
 fn state_of(found: Option<&RecordSnapshot>) -> EffectiveState {

@@ -12,13 +12,11 @@ use futures_util::future::BoxFuture;
 use http::{Response, StatusCode};
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{
-    Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, Scope, State, Timestamp, Token,
-    claim_header,
+    Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token, claim_header,
 };
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
-    Outcome, Page, QueueEntry, QueuedRequest, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError,
-    StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
+    Outcome, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
 };
 use oncekey_tower::ResponseBody;
 use oncekey_tower::internal::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
@@ -132,7 +130,7 @@ async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt
     if key.route == Route::Transactional && upstream.takes_effect() {
         responds &= connection.commit(request, attempt, upstream, Arc::clone(&response)).await;
     } else {
-        network.lock().check(key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
+        network.lock().check(key, |model, now| model.on_sent(request, upstream, now));
     }
     if network.lock().slow {
         let (release, released) = oneshot::channel();
@@ -174,8 +172,6 @@ pub(crate) struct Connection {
     network: SharedNetwork,
     /// Replaced when the encryption keys change.
     pub(crate) store: Mutex<StoreHandle>,
-    /// Workers see an empty queue unless a step sets this.
-    pub(crate) may_reserve: Mutex<bool>,
     last_heartbeat: Mutex<Option<Timestamp>>,
 }
 
@@ -185,7 +181,6 @@ impl Connection {
             info: store.backend().info().clone(),
             network,
             store: Mutex::new(store),
-            may_reserve: Mutex::new(false),
             last_heartbeat: Mutex::new(None),
         }
     }
@@ -214,7 +209,7 @@ impl Connection {
         let (sender, reply) = oneshot::channel();
         let task = Box::pin(async move {
             let result = call.await;
-            if let Some(error) = result.as_ref().err().filter(|error| !error.is_record_missing()) {
+            if let Err(error) = &result {
                 network.lock().violations.push(format!("the store failed: {error}"));
             }
             let send_reply = async move { drop(sender.send(result)) };
@@ -252,27 +247,11 @@ impl Connection {
             let outcome = Outcome { event: Event::Complete, response: Some(response) };
             store.finish(attempt.id, record.token, outcome.clone()).await?;
             let mut network = network.lock();
-            network.check(request.key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
+            network.check(request.key, |model, now| model.on_sent(request, upstream, now));
             network.on_finished(request.key, record.token, &outcome);
             Ok(true)
         };
         self.send(None, transaction).await.unwrap_or(false)
-    }
-
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let (key, retries_unknown) = (key_of(claim.identity.id()), claim.cause.is_some());
-        self.send(self.next_fault(), |store, network| async move {
-            let is_confirmation = claim.must_exist;
-            let result = store.claim(claim).await?;
-            // A confirmation only asks whether an earlier enqueue arrived, and stores nothing. Any
-            // other granted call queues a request. That includes a delayed write that arrives after a
-            // purge, which the store cannot tell from a client's retry.
-            if !is_confirmation && matches!(result, ClaimResult::Granted { .. }) {
-                network.lock().model_for_update(key).on_enqueued(request, retries_unknown);
-            }
-            Ok(result)
-        })
-        .await
     }
 }
 
@@ -283,9 +262,6 @@ impl Store for Connection {
     }
 
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        if let Some(request) = claim.request.clone() {
-            return self.enqueue(claim, request).await;
-        }
         let (key, token, owner) = (key_of(claim.identity.id()), claim.token, claim.owner);
         let sent_at = self.now();
         self.send(self.next_fault(), |store, network| async move {
@@ -344,54 +320,13 @@ impl Store for Connection {
         unreachable!("no level is required")
     }
 
-    async fn reserve(
-        &self,
-        limit: u32,
-        reserve_for: Duration,
-        except: Option<&Scope>,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        if except.is_some() || !std::mem::take(&mut *self.may_reserve.lock()) {
-            return Ok(Vec::new());
-        }
-        self.send(self.next_fault(), |store, network| async move {
-            let reserved = store.reserve(limit, reserve_for, None).await?;
-            if reserved.iter().any(|operation| operation.snapshot.record.identity.namespace() != store.namespace()) {
-                network.lock().violations.push("a worker reserved an operation of another namespace".to_owned());
-            }
-            Ok(reserved)
-        })
-        .await
-    }
-
-    async fn queued_bytes(&self, _: Option<&Scope>) -> Result<u64, StoreError> {
-        Ok(0)
-    }
-
-    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.send(self.next_fault(), |store, network| async move {
-            let is_queued = store.reschedule(id, token, schedule).await?;
-            if is_queued {
-                network.lock().model_for_update(key_of(id)).on_requeued(token);
-            }
-            Ok(is_queued)
-        })
-        .await
-    }
-
-    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
-        self.send(None, |store, _| async move { store.backend().queue_entry(id).await }).await
-    }
-
-    /// A node updates a record only to discard its request, or to change the expiry of a redirect.
+    /// A node updates a record only to change the expiry of a redirect.
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
             let id = updates[0].id;
             network.lock().changed.insert(key_of(id));
             // The update has decrypted values, so only its expiry may reach the store.
-            let record = updates[0].put.as_ref().map(|put| put.record.clone());
-            let Some(redirect) = record.filter(|record| record.state == State::Completed) else {
-                return store.backend().update(updates).await;
-            };
+            let redirect = &updates[0].put.as_ref().expect("a node deletes no record").record;
             let expires = redirect.times.expires.expect("completed records expire");
             let is_set = store.set_expiry(id, redirect.token, expires).await?;
             if let Some(response) = store.get(id).await?.and_then(|found| found.response).filter(|_| is_set) {

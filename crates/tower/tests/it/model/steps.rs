@@ -85,9 +85,6 @@ pub(crate) enum Action {
     RequestOtherBody,
     /// Sends two requests to each node at once.
     Duplicates,
-    Enqueue,
-    /// Lets the node's workers poll the queue once.
-    Work,
     /// Releases a held upstream response.
     Respond(Pick),
     /// Releases a delayed store call or reply.
@@ -119,7 +116,7 @@ pub(crate) enum Pick {
 pub(crate) enum Until {
     /// Store calls time out, and retries become due. Leases are renewed in time.
     Timeouts,
-    /// All nodes pause for longer than their leases and reservations.
+    /// All nodes pause for longer than their leases.
     LeasesExpire,
     /// Settled records expire. Unknown ones need two such waits.
     RecordsExpire,
@@ -168,10 +165,8 @@ pub(crate) enum Fault {
 /// What the steps so far have probably left pending. Most bugs need several steps on one key, so
 /// the next step prefers to continue that work.
 #[derive(Clone, Copy, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Scenario {
     key: Key,
-    has_queued: bool,
     has_slow_response: bool,
     has_delayed_call: bool,
     has_redirect: bool,
@@ -182,13 +177,7 @@ impl ReferenceStateMachine for Scenario {
     type Transition = Step;
 
     fn init_state() -> BoxedStrategy<Self> {
-        let start = |key| Self {
-            key,
-            has_queued: false,
-            has_slow_response: false,
-            has_delayed_call: false,
-            has_redirect: false,
-        };
+        let start = |key| Self { key, has_slow_response: false, has_delayed_call: false, has_redirect: false };
         select(Key::all().collect::<Vec<_>>()).prop_map(start).boxed()
     }
 
@@ -196,11 +185,9 @@ impl ReferenceStateMachine for Scenario {
         // All numbers below are relative weights.
         let prefer = |is_pending| if is_pending { 12 } else { 1 };
         let action = weighted([
-            (20, Action::Request),
+            (40, Action::Request),
             (3, Action::RequestOtherBody),
             (4, Action::Duplicates),
-            (20, Action::Enqueue),
-            (4 * prefer(state.has_queued), Action::Work),
             (prefer(state.has_slow_response), Action::Respond(Pick::Oldest)),
             (2, Action::Respond(Pick::Newest)),
             (prefer(state.has_delayed_call), Action::Deliver(Pick::Oldest)),
@@ -254,12 +241,7 @@ impl ReferenceStateMachine for Scenario {
     fn apply(mut state: Self, step: &Step) -> Self {
         state.key = step.key;
         match step.action {
-            Action::Request | Action::RequestOtherBody | Action::Duplicates | Action::Enqueue | Action::Work => {
-                match step.action {
-                    Action::Enqueue => state.has_queued = true,
-                    Action::Work => state.has_queued = false,
-                    _ => {}
-                }
+            Action::Request | Action::RequestOtherBody | Action::Duplicates => {
                 state.has_redirect = matches!(step.upstream, Upstream::Redirects | Upstream::Moves);
                 state.has_slow_response |= step.slow;
                 state.has_delayed_call |= step.fault.is_some();

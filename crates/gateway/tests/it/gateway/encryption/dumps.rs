@@ -22,15 +22,8 @@ fn canary_request(key: &str) -> TestRequest {
         .json(r#"{"secret":"canary-body"}"#)
 }
 
-const ALLOW_ASYNC: (&str, &str) = ("ONCEKEY_ASYNC", "allowed");
-
-/// Stores completed, failed and manually resolved responses. If `async` is allowed, also queues a
-/// request with a credential.
+/// Stores completed, failed and manually resolved responses.
 async fn populate(gateway: &Gateway) {
-    let accepted = gateway
-        .send(&canary_request("accepted").header("prefer", "respond-async").header("x-test-status", "429"))
-        .await;
-    assert!([202, 429].contains(&accepted.status.as_u16()), "{accepted:?}");
     let first = gateway.send(&canary_request("done")).await;
     assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
     let failed = gateway.send(&canary_request("failed").header("x-test-status", "429")).await;
@@ -61,7 +54,7 @@ fn count_canaries(dump: &[u8]) -> usize {
 /// Counts canaries in the database file and its WAL.
 async fn leaks_in_sqlite(settings: &str) -> usize {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start_with_env(&[KEY_1, ALLOW_ASYNC], &upstream.url(), settings).await;
+    let gateway = Gateway::start_with_env(&[KEY_1], &upstream.url(), settings).await;
     populate(&gateway).await;
     let parts = ["", "-wal"].map(|suffix| std::fs::read(format!("{}{suffix}", gateway.store_file().display())));
     let dump: Vec<u8> = parts.into_iter().flat_map(|part| part.expect("read file")).collect();
@@ -77,8 +70,7 @@ async fn sqlite_files_contain_no_plaintext() {
 async fn leaks_in_postgres(settings: &str) -> usize {
     let upstream = CountingUpstream::start().await;
     let database = server::database().await;
-    let gateway =
-        Gateway::on_store_with_env(&[KEY_1, ALLOW_ASYNC], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
+    let gateway = Gateway::on_store_with_env(&[KEY_1], &POSTGRES_15.url(&database), &upstream.url(), settings).await;
     populate(&gateway).await;
     gateway.stop().await;
     count_canaries(POSTGRES_15.dump(&database).expect("dump store").as_bytes())
@@ -117,7 +109,7 @@ async fn leaks_with_redis(as_lock: bool, settings: &str) -> Leaks {
     } else {
         (server.url(), settings.to_owned())
     };
-    let gateway = Gateway::on_store_with_env(&[KEY_1, ALLOW_ASYNC], &store, &upstream.url(), &settings).await;
+    let gateway = Gateway::on_store_with_env(&[KEY_1], &store, &upstream.url(), &settings).await;
     populate(&gateway).await;
     let peer = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), &settings).await;
     assert!(peer.send(&canary_request("done")).await.is_replay());

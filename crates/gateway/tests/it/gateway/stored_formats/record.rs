@@ -23,7 +23,6 @@ max_response_size = '1KiB'
 
 [[route]]
 path = '/orders'
-async = 'allowed'
 
 [[route]]
 path = '/recipe'
@@ -74,10 +73,6 @@ fn cases() -> Vec<Case> {
     let gzip_lines = ["Content-Encoding: gzip", "Accept-Encoding: gzip", "X-Test-Header: Content-Encoding: gzip"];
     let problem = |code: &str| Retry::Problem(code.to_owned());
     vec![
-        Case {
-            retry: Retry::ReplaysAfterWorker,
-            ..order("queued", &["Prefer: respond-async", "Authorization: Bearer queued", ECHO])
-        },
         Case { retry: Retry::Executes, ..order("failed", &["X-Test-Status: 429"]) },
         Case { retry: problem("outcome-unknown"), ..order("unknown", &["X-Test-Status: 502"]) },
         Case { retry: problem("response-not-stored"), ..order("too-large", &["X-Test-Body-Bytes: 1025"]) },
@@ -112,7 +107,7 @@ fn cases() -> Vec<Case> {
     ]
 }
 
-/// Sends all requests to a gateway without workers, so that the queued operation stays queued.
+/// Sends all requests to a new gateway.
 async fn record_namespace(store: &Store, namespace: &str) -> Manifest {
     let (upstream, collector) = (CountingUpstream::start().await, CountingUpstream::start().await);
     let environment = [
@@ -123,7 +118,7 @@ async fn record_namespace(store: &Store, namespace: &str) -> Manifest {
         ("OTEL_TRACES_SAMPLER", "parentbased_always_off"),
     ];
     let settings = format!("{namespace}{ROUTES}");
-    let gateway = store.gateway(&upstream, &format!("async_workers = 0\n{settings}"), &environment).await;
+    let gateway = store.gateway(&upstream, &settings, &environment).await;
     let mut operations = Vec::new();
     for Case { name, request, retry } in cases() {
         let response = Response::new(&gateway.exchange(to_bytes(&request)).await);
