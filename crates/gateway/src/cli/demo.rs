@@ -1,5 +1,5 @@
 //! `oncekey demo`: runs the gateway with an embedded store in front of a non-idempotent orders API,
-//! and prints two requests to try. With `--traffic`, it also sends requests of its own.
+//! and prints requests to try. With `--traffic`, it also sends requests of its own.
 
 mod orders;
 mod simulation;
@@ -7,6 +7,7 @@ mod traffic;
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+use oncekey_core::{Identity, Key, Namespace, Scope};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -21,6 +22,14 @@ use crate::process::Signals;
 
 /// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
+
+const SCOPE: &str = "header:X-Account-Id";
+
+/// A payment outlasts its `response_timeout`, so its client gets a 202 and can poll.
+const PAYMENT_ROUTE: &str = "[[route]]\npath = \"/payments\"\nresponse_timeout = \"1s\"\n";
+
+/// Protects every other write.
+const DEFAULT_ROUTE: &str = "[[route]]\n";
 
 /// Runs the demo until a shutdown signal arrives. Only the store file is left behind.
 pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) -> Result<(), Error> {
@@ -37,7 +46,8 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
         None => Environment::from([wait]),
     };
     let sources = Sources { file: None, flags: addresses.flags(), environment, purpose: Purpose::Serve };
-    let config = load_str("built-in configuration", if arguments.traffic { traffic::CONFIG } else { "" }, &sources)?;
+    let settings = [if arguments.traffic { traffic::CONFIG } else { DEFAULT_ROUTE }, PAYMENT_ROUTE].concat();
+    let config = load_str("built-in configuration", &settings, &sources)?;
     console.print(&addresses.banner(&fresh_key()?, token.as_deref(), arguments.traffic))?;
 
     let tasks = TaskTracker::new();
@@ -131,7 +141,7 @@ impl Addresses {
         vec![
             flag("--listen", "listen", self.proxy.to_string()),
             flag("--upstream", "upstream", format!("http://{}", self.api)),
-            flag("--scope", "scope", "header:X-Account-Id".to_owned()),
+            flag("--scope", "scope", SCOPE.to_owned()),
             flag("--store", "store", STORE.to_owned()),
             flag("--admin", "admin.listen", self.admin.to_string()),
         ]
@@ -145,6 +155,11 @@ impl Addresses {
         } else {
             ""
         };
+        let payment_key = key.replace("order", "payment");
+        let scope = Scope::new(SCOPE, "acc-1").expect("the scope is valid");
+        let id =
+            Identity::new(Namespace::default(), scope, Key::from_decoded(&payment_key).expect("the key is valid")).id();
+        let seconds = orders::PAYMENT_TIME.as_secs();
         format!(
             r#"oncekey demo
   gateway         http://{proxy}
@@ -163,6 +178,13 @@ Reusing the key with a different amount is rejected:
   curl -i http://{proxy}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
     -H 'Content-Type: application/json' \
     -d '{{"items":[{{"sku":"SKU-1","qty":2}}],"amount":1201,"currency":"RUB"}}'
+
+A payment takes {seconds} seconds, so it gets a 202 after one. Start it, and then wait for its response:
+
+  curl -i http://{proxy}/payments -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {payment_key}' -d amount=1200
+
+  curl -i http://{proxy}/oncekey/operations/{id}/response \
+    -H 'X-Account-Id: acc-1' -H 'Prefer: wait=60'
 
 Press Ctrl-C to stop.
 

@@ -1,8 +1,9 @@
-//! The demo's in-memory orders API. Every POST creates an order and prints a line, which shows how
+//! The demo's in-memory orders API. Every POST creates an order or a payment and prints a line, which shows how
 //! often the gateway lets a request execute.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
@@ -22,10 +23,14 @@ const MAX_ORDERS: usize = 10_000;
 const MAX_ORDER_BYTES: usize = 64 * 1024;
 const MAX_ITEMS: usize = 100;
 
+/// How long the imaginary bank takes to approve a payment.
+pub(super) const PAYMENT_TIME: Duration = Duration::from_secs(10);
+
 pub(super) fn router() -> Router {
     Router::new()
         .route("/orders", post(create))
         .route("/orders/{id}", get(read))
+        .route("/payments", post(pay))
         .layer(DefaultBodyLimit::max(MAX_ORDER_BYTES))
         .with_state(Arc::default())
 }
@@ -40,12 +45,17 @@ struct OrderBook {
 }
 
 impl OrderBook {
-    /// Adds an order and returns the total number created so far.
+    /// Adds an order and returns the number of its run.
     fn add(&mut self, order: Arc<Order>) -> u64 {
         if self.orders.len() == MAX_ORDERS {
             self.orders.pop_front();
         }
         self.orders.push_back(order);
+        self.count_run()
+    }
+
+    /// Counts an execution and returns its number.
+    fn count_run(&mut self) -> u64 {
         self.runs += 1;
         self.runs
     }
@@ -103,6 +113,15 @@ async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<B
     }
     let location = format!("/orders/{}", order.order_id);
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(&*order)).into_response())
+}
+
+async fn pay(State(orders): State<Orders>, headers: HeaderMap) -> ApiResult {
+    let account_id = account(&headers)?;
+    let payment_id = format!("pay_{:016x}", fastrand::u64(..));
+    let run = orders.lock().count_run();
+    eprintln!("orders API, run {run}: started {payment_id} for {account_id}");
+    tokio::time::sleep(PAYMENT_TIME).await;
+    Ok((StatusCode::CREATED, Json(serde_json::json!({ "payment_id": payment_id, "status": "paid" }))).into_response())
 }
 
 async fn read(State(orders): State<Orders>, headers: HeaderMap, Path(id): Path<String>) -> ApiResult {

@@ -71,7 +71,7 @@ async fn printed_commands_show_replay_and_mismatch() {
     }
 
     let commands = curl_commands(&banner);
-    let [order, other_amount] = &commands[..] else { panic!("{commands:?}") };
+    let [order, other_amount, ..] = &commands[..] else { panic!("{commands:?}") };
     let (first, replay) = (run_curl(order, directory.path()), run_curl(order, directory.path()));
     assert!(first.head.starts_with("http/1.1 201") && replay.head.starts_with("http/1.1 201"), "{}", first.head);
     assert_eq!(first.body, replay.body);
@@ -94,6 +94,22 @@ async fn printed_commands_show_replay_and_mismatch() {
     assert_eq!((read.status.as_u16(), &*read.body), (200, first.body.as_bytes()));
 
     assert!(directory.path().join("oncekey-demo.db").exists());
+    assert_eq!(stop_and_count_executions(demo).await, 1);
+}
+
+#[tokio::test]
+async fn printed_commands_start_and_poll_a_long_payment() {
+    let directory = scratch_dir().expect("create directory");
+    let (demo, banner) = start_demo(&mut oncekey(), &FREE_PORTS, directory.path()).await;
+    let commands = curl_commands(&banner);
+    let [.., start, poll] = &commands[..] else { panic!("{commands:?}") };
+    let started = run_curl(start, directory.path());
+    assert!(started.head.starts_with("http/1.1 202"), "{}", started.head);
+    let location = started.head.lines().find_map(|line| line.strip_prefix("location: ")).expect("Location");
+    assert!(poll.contains(location), "{poll}");
+    let polled = run_curl(poll, directory.path());
+    assert!(polled.head.starts_with("http/1.1 201"), "{}", polled.head);
+    assert_eq!(run_curl(start, directory.path()).body, polled.body);
     assert_eq!(stop_and_count_executions(demo).await, 1);
 }
 
