@@ -1,8 +1,7 @@
 //! Builds original, replayed and generated responses.
 //!
 //! An *original* response comes from the inner service and goes to the request that executed. A
-//! *generated* response comes from oncekey itself: a problem (a JSON error) or the 202 for a queued
-//! operation.
+//! *generated* response comes from oncekey itself: a problem (a JSON error) or the status of an operation.
 
 pub(crate) mod cors;
 pub(crate) mod grpc;
@@ -10,16 +9,16 @@ pub(crate) mod grpc;
 use std::mem;
 use std::time::Duration;
 
-use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
-use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
-use oncekey_core::problem::{Code, Problem, retry_after_value};
+use http::header::{CONTENT_LENGTH, TRAILER, WWW_AUTHENTICATE};
+use http::{HeaderMap, HeaderName, HeaderValue, Response, Version, response};
+use oncekey_core::problem::{Code, Problem};
 pub(crate) use oncekey_core::response::OPERATION_ID;
 use oncekey_core::response::{REPLAYED, RecordedBody, retain};
 use oncekey_core::{OperationId, RecordedResponse, Scope, claim_header};
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};
-use crate::route::{ResponseOptions, Route};
+use crate::route::ResponseOptions;
 
 /// A recorded header with the hash of the webhook body to which the response belongs. It is never sent.
 pub(crate) const REQUEST_DIGEST: HeaderName = HeaderName::from_static("oncekey-request-digest");
@@ -28,8 +27,6 @@ pub(crate) const REDIRECT_NOTE: HeaderName = HeaderName::from_static("oncekey-re
 pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 /// Marks the response to a request that failed open. The value gives the reason.
 pub(crate) const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
-
-pub(crate) const RESPOND_ASYNC: &str = "respond-async";
 
 const OVERLOADED_DETAIL: &str = "The operation completed and its response is stored, but the server is too busy to send it; retry the \
      same request shortly.";
@@ -132,30 +129,6 @@ pub fn show_problem_as_page(response: &mut Response<ResponseBody>) {
     if let Some(problem) = response.extensions_mut().remove::<Problem>() {
         problem.show_as_page(response, |page| ResponseBody::whole(page.into()));
     }
-}
-
-/// Builds the 202 response that tells the client where and when to poll.
-pub(crate) fn accepted_response(
-    route: &Route,
-    location: &str,
-    id: OperationId,
-    prefers_async: bool,
-) -> Response<ResponseBody> {
-    let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);
-    let mut response = Response::new(ResponseBody::whole(body.into()));
-    *response.status_mut() = StatusCode::ACCEPTED;
-    response.extensions_mut().insert(cors::Generated);
-    let headers = response.headers_mut();
-    headers.clone_from(route.response_options.headers());
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(LOCATION, header_value(location));
-    headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
-    headers.insert(OPERATION_ID, id.into());
-    if prefers_async {
-        headers.insert(PREFERENCE_APPLIED, HeaderValue::from_static(RESPOND_ASYNC));
-    }
-    response
 }
 
 /// Removes `Oncekey-Unguarded` and `Oncekey-Claim` from an unprotected response. Only oncekey may set them.

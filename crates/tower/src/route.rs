@@ -7,7 +7,7 @@ pub(crate) mod table;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::{HeaderMap, HeaderName, Method, Uri, request};
+use http::{HeaderMap, HeaderName, Method, StatusCode, Uri, request};
 use oncekey_core::policy::{OnUnknown, Policy, StatusSet};
 use oncekey_core::problem::ProblemFormat;
 use oncekey_core::{KeyFormat, KeySource, Recipe};
@@ -52,7 +52,6 @@ pub struct Route {
     pub(crate) forward_key_as: Vec<HeaderName>,
     pub(crate) policy: Arc<Policy>,
     pub(crate) response_options: ResponseOptions,
-    pub(crate) async_mode: AsyncMode,
     shadow: bool,
 }
 
@@ -74,7 +73,6 @@ impl Route {
             forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
-            async_mode: AsyncMode::Never,
             shadow: false,
         }
     }
@@ -194,6 +192,22 @@ impl Route {
         self.policy(|policy| policy.timing.duplicate_wait = wait)
     }
 
+    /// Answers `in-progress` if the handler has not finished this long after the claim. The handler runs on, for up
+    /// to the policy's `upstream_timeout`. By default, the first request waits for its response.
+    ///
+    /// If `in-progress` is a 202, as it is by default, its `Location` names a URL at which the caller can poll the
+    /// operation. A route whose scope can be [fixed](ScopeExtractor::fixed), or the path, has no such URL.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use oncekey_tower::Route;
+    /// // One second lets a quick 401 or 422 reach the client directly.
+    /// let route = Route::post("/payments").response_timeout(Duration::from_secs(1));
+    /// ```
+    pub fn response_timeout(self, timeout: Duration) -> Self {
+        self.policy(|policy| policy.timing.response_timeout = Some(timeout))
+    }
+
     /// Sets what a retry does if the outcome is unknown. Defaults to [`OnUnknown::Hold`], which
     /// never executes the operation again.
     pub fn on_unknown(self, on_unknown: OnUnknown) -> Self {
@@ -263,12 +277,6 @@ impl Route {
         self.require_key().policy(|policy| policy.transactional = true)
     }
 
-    /// Sets which requests are queued and receive 202. Queuing requires
-    /// [`workers`](crate::OncekeyBuilder::workers) or [`enqueue_only`](crate::OncekeyBuilder::enqueue_only).
-    pub fn async_mode(self, async_mode: AsyncMode) -> Self {
-        Self { async_mode, ..self }
-    }
-
     /// Forwards every request unchanged, including duplicates, and counts the outcome it would have had.
     pub fn shadow(self) -> Self {
         Self { shadow: true, ..self }
@@ -283,9 +291,13 @@ impl Route {
         &self.policy.route
     }
 
-    /// Returns whether this route can queue requests.
-    pub fn is_async(&self) -> bool {
-        self.async_mode != AsyncMode::Never
+    /// Returns whether clients can poll this route's operations (protocol rule L3). If anyone could have the scope,
+    /// an operation ID from a log would be enough to read a response.
+    pub(crate) fn has_polls(&self) -> bool {
+        self.policy.timing.response_timeout.is_some()
+            && self.response_options.format.in_progress == StatusCode::ACCEPTED
+            && !self.shadow
+            && self.scope.identifies_caller()
     }
 
     /// Returns the protected methods.
@@ -366,19 +378,6 @@ impl Route {
     pub fn get_response_options(&self) -> &ResponseOptions {
         &self.response_options
     }
-}
-
-/// Selects which requests of a route are queued for a worker. gRPC calls are never queued.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum AsyncMode {
-    /// Execute every request immediately.
-    #[default]
-    Never,
-    /// Queue keyed requests that send `Prefer: respond-async`.
-    Allowed,
-    /// Queue every keyed request.
-    Always,
 }
 
 /// Options for the responses that oncekey generates, such as errors. A `WWW-Authenticate` among the

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Fingerprint, State};
 use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::call::Call;
-use super::decide::completed_response;
 use super::flight::{Flight, Phase};
-use super::mode::ExecutionMode;
 use super::node::Node;
 use super::reply::Reply;
 use super::timers::TimerGuard;
@@ -26,7 +23,7 @@ const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
 pub(super) struct Follower<'a> {
     node: &'a Node,
     call: &'a Call,
-    deadline: Instant,
+    arrived: Instant,
     slot: Option<WaiterSlot<'a>>,
     timer: Option<TimerGuard<'a>>,
     /// Whether the call has seen its operation running.
@@ -35,8 +32,7 @@ pub(super) struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     pub(super) fn new(node: &'a Node, call: &'a Call, arrived: Instant) -> Self {
-        let deadline = arrived + call.policy.timing.duplicate_wait;
-        Self { node, call, deadline, slot: None, timer: None, has_waited: false }
+        Self { node, call, arrived, slot: None, timer: None, has_waited: false }
     }
 
     /// Returns the call's reply, or `None` if the flight ended without one for it.
@@ -47,31 +43,32 @@ impl<'a> Follower<'a> {
         reply
     }
 
+    /// Returns when the call stops waiting. With `response_timeout`, it waits for the leader's claim, as the first
+    /// request does. It would otherwise send its client to poll a record that may never exist.
+    fn deadline(&self, phase: &Phase) -> Instant {
+        let timing = &self.call.policy.timing;
+        let awaits_claim = timing.response_timeout.is_some() && matches!(phase, Phase::Claiming);
+        self.arrived + if awaits_claim { timing.wait_limit() } else { timing.duplicate_limit() }
+    }
+
     async fn follow(&mut self, flight: &Flight) -> Option<Reply> {
-        let Call { identity, policy, mode, timers, .. } = self.call;
-        let enqueues = matches!(mode, ExecutionMode::Enqueue(_));
+        let Call { identity, policy, timers, .. } = self.call;
         let mut check_delay = FIRST_COMMIT_CHECK_DELAY;
         loop {
             let changed = flight.changed();
             let (phase, fingerprint) = flight.state();
+            let deadline = self.deadline(&phase);
             let is_same_request = self.call.matches(&fingerprint);
-            let can_share_reply = is_same_request && !enqueues;
             match phase {
-                Phase::Ended(reply) => return reply.filter(|_| can_share_reply),
+                Phase::Ended(reply) => return reply.filter(|_| is_same_request),
                 // A call that differs from the leader is not rejected yet. The record may have been
                 // fingerprinted with older settings, under which the call matches.
-                Phase::Claiming | Phase::AwaitingPermit => {}
+                Phase::Claiming => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
-                running if enqueues => {
-                    let is_local = matches!(running, Phase::Executing(_));
-                    if let Some(reply) = Box::pin(self.answer_enqueue(&fingerprint, is_local)).await {
-                        return Some(reply);
-                    }
-                }
                 Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
             }
-            if can_share_reply && self.slot.is_none() {
+            if is_same_request && self.slot.is_none() {
                 let per_key = Some((flight.id, policy.max_waiters_per_key));
                 self.slot = self.node.waiters.try_acquire(identity.scope().into(), per_key);
                 if self.slot.is_none() {
@@ -81,8 +78,8 @@ impl<'a> Follower<'a> {
             self.timer.get_or_insert_with(|| timers.start_wait());
 
             // An application can commit its response long before its attempt ends.
-            let checks_commit = policy.transactional && can_share_reply;
-            let wake_at = if checks_commit { self.deadline.min(Instant::now() + check_delay) } else { self.deadline };
+            let checks_commit = policy.transactional && is_same_request;
+            let wake_at = if checks_commit { deadline.min(Instant::now() + check_delay) } else { deadline };
             let changed = timeout_at(wake_at, changed);
             let changed = match &mut self.slot {
                 Some(slot) => slot.hold_during(changed).await,
@@ -94,26 +91,10 @@ impl<'a> Follower<'a> {
             if checks_commit && let Some(reply) = transactional::find_commit(self.node, flight.id, &fingerprint).await {
                 return Some(reply);
             }
-            if Instant::now() >= self.deadline {
+            if Instant::now() >= deadline {
                 return Some(Reply::InProgress);
             }
             check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);
-        }
-    }
-
-    /// Answers a call that would queue an operation which the flight shows as running.
-    ///
-    /// A flight ends only after its outcome is written, so a poll may already have shown that outcome to the client.
-    /// The record therefore decides. Returns `None` if it has ended without a response to replay. The call then waits
-    /// for the flight to end, and starts again.
-    async fn answer_enqueue(&self, fingerprint: &Fingerprint, is_local: bool) -> Option<Reply> {
-        match self.node.read(self.call.identity.id()).await {
-            Ok(None) => None,
-            Ok(Some(found)) if found.record.state != State::Processing => completed_response(found, fingerprint)
-                .map(|response| Reply::Replayed { response, waited: false, retryable: false }),
-            // This node's claim was granted, so it is known to be durable.
-            Ok(Some(_)) | Err(_) if is_local => Some(Reply::Accepted { newly_queued: false }),
-            Ok(Some(_)) | Err(_) => Some(self.node.accept_duplicate(self.call).await),
         }
     }
 }
