@@ -1,8 +1,10 @@
 """The rules that decide an outcome, without a database or a framework."""
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -95,6 +97,7 @@ def test_routes_status_list_wins_over_the_applications(application: dict, route:
 
 
 REFERENCE = Path(__file__).parents[2] / "docs/reference/retries.md"
+SAFE_TO_REPEAT = "Safe to repeat: transactional or resumable"
 COLUMNS = {
     "At-most-once": Mode.AT_MOST_ONCE,
     "Resumable": Mode.RESUMABLE,
@@ -103,47 +106,108 @@ COLUMNS = {
     "Transactional, Django": Mode.TRANSACTIONAL,
     "Django setting": Mode.ATOMIC_REQUESTS,
 }
+# The statuses that stand for each phrase in the first table. Note 2 says that a 501 counts as a 500.
+STATUSES = {
+    "2xx": [200, 201, 204],
+    "3xx": [301, 302, 303, 307],
+    "most 4xx": [400, 402, 404, 409, 422],
+    "500": [500, 501],
+    "503 with `Retry-After`": [503],
+    "another 503": [503],
+}
+# The returned statuses whose writes commit although a retry runs. "Which writes commit" has them in bold.
+REPEATS_WRITES = {"Transactional, Django": {401, 403}, "Django setting": {401, 403, 408, 425, 429, 503}}
 
 
 def documented(heading: str) -> list[tuple[str, str, str]]:
-    """Returns the row's label, the column's name and the text of each Python cell in a table of the reference."""
-    section = REFERENCE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    """Returns the row's label, the column's name and the text of each cell in a table of the reference."""
+    section = REFERENCE.read_text().split(f"# {heading}\n")[1].split("\n## ")[0]
     head, *rows = (line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("| "))
-    cells = [(row[0], name, text) for row in rows for name, text in zip(head, row, strict=True)]
-    return [(label, name, text) for label, name, text in cells if name in COLUMNS]
+    return [(row[0], name, text) for row in rows for name, text in zip(head[1:], row[1:], strict=True)]
+
+
+def decide(
+    column: str, response: Response | None, ending: Ending, declared: Any = None, *, has_progress: bool = False
+) -> Decision:
+    """Settles a response in the mode that a column names."""
+    settings = replace(Settings(), mode=COLUMNS[column])
+    context = {"has_progress": has_progress, "commits_errors": "FastAPI" not in column}
+    return settle(settings, response, declared, ending, **context)
+
+
+def response_for(label: str, status: int) -> Response:
+    return Response(status, [(b"retry-after", b"1")] if "Retry-After" in label else [], b"")
+
+
+def endings(label: str) -> Iterator[tuple[Response | None, Ending]]:
+    """Yields each way for a handler to end that a row of the first table names."""
+    for phrase in re.split(", (?:or )?", label):
+        if phrase == "a crash":
+            yield None, Ending.INTERRUPTED
+        elif phrase == "an unhandled exception":
+            yield response_for(phrase, 500), Ending.RAISED
+        else:
+            for status in STATUSES.get(phrase) or [int(phrase)]:
+                yield response_for(phrase, status), Ending.RETURNED
+                if status >= 400:
+                    yield response_for(phrase, status), Ending.RAISED  # Note 1
 
 
 def decisions(label: str, column: str, *, has_progress: bool = False) -> list[Decision]:
-    """Settles each status or value of `Oncekey-Outcome` that a row's label names."""
-    settings = replace(Settings(), mode=COLUMNS[column])
-    context = {"has_progress": has_progress, "commits_errors": "FastAPI" not in column}
+    """Settles each status or value of `Oncekey-Outcome` that a row of the other tables names."""
     ending = Ending.RAISED if label.startswith("Raises") else Ending.RETURNED
-    headers = [(b"retry-after", b"1")] if "Retry-After" in label else []
     cases = [(int(status), None) for status in re.findall(r"\d{3}", label.replace("2xx", "200 201 204"))]
     cases += [(200, declared) for declared in re.findall(r"`([a-z]+)`", label)]
     cases += [(status, "completed") for status in (402, 403, 500) if "Oncekey-Outcome: completed" in label]
-    return [settle(settings, Response(status, headers, b""), declared, ending, **context) for status, declared in cases]
+    return [
+        decide(column, response_for(label, status), ending, declared, has_progress=has_progress)
+        for status, declared in cases
+    ]
 
 
-def retry_result(decision: Decision, mode: Mode) -> str:
+def retry_result(decision: Decision, column: str) -> str:
     if decision.outcome == "completed":
         return "Replay"
-    if decision.outcome == "unknown" and mode is not Mode.RESUMABLE:
+    if decision.outcome == "unknown" and column != "Resumable":
         return "Blocked"
-    return "Runs ²" if decision.commits else "Runs"
+    return "Runs, and the writes repeat" if decision.commits else "Runs"
 
 
-@pytest.mark.parametrize("heading", ["After a response", "Override the status"])
-def test_reference_says_what_a_retry_gets(heading: str) -> None:
-    cells = documented(heading)
+def apply_notes(text: str, column: str, response: Response | None, ending: Ending, has_progress: bool) -> str:
+    """Returns what a retry gets, given a cell of the first table and the exceptions that the reference lists."""
+    if response is None:
+        return text
+    status, has_returned = response.status, ending is Ending.RETURNED
+    if column == "Resumable" and has_progress and status >= 300 and status not in (302, 303):
+        return "Runs"  # Note 3
+    if column == "Django setting" and has_returned and status >= 500 and not response.headers:
+        return "Replay"  # Note 5
+    if text == "Runs" and has_returned and status in REPEATS_WRITES.get(column, ()):
+        return "Runs, and the writes repeat"
+    return text
+
+
+@pytest.mark.parametrize("has_progress", [False, True])
+@pytest.mark.parametrize("column", [column for column in COLUMNS if column != "Transactional"])
+def test_reference_says_what_a_retry_gets(column: str, has_progress: bool) -> None:
+    wanted = column if column == "At-most-once" else SAFE_TO_REPEAT
+    cells = [(label, text) for label, name, text in documented("What a retry gets") if name == wanted]
+    assert len(cells) == 4
+    for label, text in cells:
+        for response, ending in endings(label):
+            found = retry_result(decide(column, response, ending, has_progress=has_progress), column)
+            assert found == apply_notes(text, column, response, ending, has_progress), (response, ending)
+
+
+def test_reference_says_what_follows_a_declared_outcome() -> None:
+    cells = documented("Override the status")
     assert {COLUMNS[column] for _, column, _ in cells} == set(COLUMNS.values())
     for label, column, text in cells:
         if text == "An error":
             continue  # The execution raises it before it asks `settle`.
         for has_progress in (False, True):
-            expected = "Runs" if has_progress and "¹" in text else text.rstrip(" ¹³")
             found = decisions(label, column, has_progress=has_progress)
-            assert {retry_result(each, COLUMNS[column]) for each in found} == {expected}, (label, column)
+            assert {retry_result(each, column) for each in found} == {text}, (label, column)
 
 
 def test_reference_says_which_writes_commit() -> None:

@@ -1,5 +1,6 @@
-//! The code samples of the README and the book.
+//! Reads what the tests check in the README and the book: the code samples, and the table of retries.
 
+use http::HeaderMap;
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 
 /// A fenced code block or a span of inline code.
@@ -66,4 +67,91 @@ pub fn samples() -> Vec<Sample> {
         }
     }
     samples
+}
+
+/// What a retry gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retry {
+    /// It gets the recorded response.
+    Replay,
+    /// The handler runs again.
+    Runs,
+    /// It gets `outcome-unknown`.
+    Blocked,
+}
+
+impl Retry {
+    /// Classifies a retry by whether its handler ran, and by its response's headers. Returns `None` if nothing fits.
+    #[must_use]
+    pub fn observe(has_run: bool, headers: &HeaderMap) -> Option<Self> {
+        let is_replay = headers.contains_key("idempotent-replayed");
+        let is_unknown = headers.get("oncekey-problem").is_some_and(|code| code == "outcome-unknown");
+        match (has_run, is_replay, is_unknown) {
+            (false, true, false) => Some(Self::Replay),
+            (true, false, false) => Some(Self::Runs),
+            (false, false, true) => Some(Self::Blocked),
+            _ => None,
+        }
+    }
+
+    fn from_cell(cell: &str) -> Self {
+        match cell {
+            "Replay" => Self::Replay,
+            "Runs" => Self::Runs,
+            "Blocked" => Self::Blocked,
+            _ => panic!("the table of retries has the unknown result {cell:?}"),
+        }
+    }
+}
+
+/// One way for a handler to end, and what the table of retries promises after it.
+#[derive(Clone, Copy, Debug)]
+pub struct RetryCase {
+    /// The response's status, or `None` for a crash.
+    pub status: Option<u16>,
+    /// Whether the response has `Retry-After`.
+    pub has_retry_after: bool,
+    /// The result on an at-most-once route.
+    pub at_most_once: Retry,
+    /// The result on a transactional or resumable route.
+    pub safe_to_repeat: Retry,
+}
+
+/// Returns the cases of the table that opens `docs/reference/retries.md`. A class such as 2xx gives several cases.
+///
+/// # Panics
+///
+/// Panics if the table is missing, or has a row that this function does not understand.
+#[must_use]
+pub fn retry_cases() -> Vec<RetryCase> {
+    let page = read("docs/reference/retries.md");
+    let table = page.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
+    let mut cases = Vec::new();
+    // Skip the header and the line under it.
+    for row in table.skip(2) {
+        let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
+        let (at_most_once, safe_to_repeat) = (Retry::from_cell(cells[1]), Retry::from_cell(cells[2]));
+        for phrase in cells[0].split(", ") {
+            let has_retry_after = phrase.contains("Retry-After");
+            for status in statuses_of(phrase.trim_start_matches("or ")) {
+                cases.push(RetryCase { status, has_retry_after, at_most_once, safe_to_repeat });
+            }
+        }
+    }
+    assert!(!cases.is_empty(), "docs/reference/retries.md has no table");
+    cases
+}
+
+/// Returns the statuses that stand for a phrase in the table of retries. `None` is a crash.
+fn statuses_of(phrase: &str) -> Vec<Option<u16>> {
+    match phrase {
+        "2xx" => vec![Some(200), Some(201)],
+        "3xx" => vec![Some(302), Some(303), Some(307)],
+        "most 4xx" => vec![Some(400), Some(404), Some(409), Some(422)],
+        "503 with `Retry-After`" | "another 503" => vec![Some(503)],
+        // A framework answers an exception with 500, and a note says that other 5xx statuses count as 500.
+        "an unhandled exception" => vec![Some(500), Some(501)],
+        "a crash" => vec![None],
+        status => vec![Some(status.parse().expect("a status, or a phrase that is listed here"))],
+    }
 }

@@ -11,6 +11,7 @@ mod faults;
 mod fixture;
 mod handlers;
 mod requests;
+mod retries;
 mod setup;
 mod steps;
 mod telemetry;

@@ -3,6 +3,7 @@
 mod migrations;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -11,6 +12,7 @@ use axum::middleware::{Next, from_fn};
 use axum::response::Response;
 use axum::routing::post;
 use axum::{Extension, Router};
+use oncekey_testkit::docs::{Retry, RetryCase, retry_cases};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest, wait_until};
 use oncekey_tower::{Attempt, Oncekey, Route, ScopeExtractor};
@@ -171,6 +173,49 @@ async fn rows_and_response_commit_together_or_not_at_all() {
         }
         let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM orders WHERE item = $1").bind(item);
         assert_eq!(count.fetch_one(&pool).await.unwrap(), rows, "{item}");
+    }
+    oncekey.shutdown().await;
+}
+
+/// Counts its run, and ends as the case says. Only a success is committed.
+async fn end_as_documented(
+    State((pool, case, runs)): State<(PgPool, RetryCase, Arc<AtomicUsize>)>,
+    Extension(attempt): Extension<Attempt>,
+) -> Response {
+    runs.fetch_add(1, Ordering::SeqCst);
+    let status = case.status.expect("injected panic");
+    if status < 300 {
+        let mut transaction = pool.begin().await.unwrap();
+        let claim = attempt.claim_header().unwrap();
+        let call = sqlx::query("SELECT oncekey.complete_text($1, $2, '{}', '', allow_empty => true)");
+        call.bind(claim.to_str().unwrap()).bind(i32::from(status)).execute(&mut *transaction).await.unwrap();
+        transaction.commit().await.unwrap();
+    }
+    let head = Response::builder().status(status);
+    let head = if case.has_retry_after { head.header("Retry-After", "1") } else { head };
+    head.body(Body::empty()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn transactional_route_follows_the_table_of_retries() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+    let pool = PgPool::connect(&url).await.unwrap();
+    let store = oncekey_tower::postgres::open(&url).await.unwrap();
+    let builder = Oncekey::builder(store, ScopeExtractor::authorization());
+    let oncekey = builder.route(Route::post("/orders").transactional()).build().await.unwrap();
+
+    for (number, case) in retry_cases().into_iter().enumerate() {
+        let runs = Arc::new(AtomicUsize::new(0));
+        let state = (pool.clone(), case, Arc::clone(&runs));
+        let app = Router::new().route("/orders", post(end_as_documented)).with_state(state).layer(oncekey.layer());
+        let request = || {
+            let head = Request::post("/orders").header("Idempotency-Key", format!("case-{number}"));
+            head.header("Authorization", "Bearer a").body(Body::empty()).unwrap()
+        };
+        app.clone().oneshot(request()).await.unwrap();
+        let retry = app.oneshot(request()).await.unwrap();
+        let has_run = runs.load(Ordering::SeqCst) == 2;
+        assert_eq!(Retry::observe(has_run, retry.headers()), Some(case.safe_to_repeat), "{case:?}");
     }
     oncekey.shutdown().await;
 }

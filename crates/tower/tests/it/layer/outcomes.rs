@@ -3,6 +3,7 @@
 use http::Response;
 use oncekey_core::State;
 use oncekey_core::policy::{OnUnknown, StatusSet};
+use oncekey_testkit::docs::{Retry, retry_cases};
 use oncekey_tower::NotExecuted;
 
 use crate::layer::bodies::{channel_body, from_chunks, full};
@@ -11,6 +12,21 @@ use crate::layer::harness::*;
 #[derive(Debug, thiserror::Error)]
 #[error("wrapped")]
 struct WrapperError(#[source] oncekey_tower::BodyError);
+
+#[tokio::test(start_paused = true)]
+async fn at_most_once_route_follows_the_table_of_retries() {
+    for case in retry_cases() {
+        let harness = Harness::new(Upstream::new(move |_| async move {
+            let head = Response::builder().status(case.status.expect("injected panic"));
+            let head = if case.has_retry_after { head.header("Retry-After", "1") } else { head };
+            Ok(head.body(full("")).unwrap())
+        }))
+        .await;
+        harness.send(order("k")).await;
+        let retry = harness.send(order("k")).await;
+        assert_eq!(Retry::observe(harness.runs() == 2, retry.headers()), Some(case.at_most_once), "{case:?}");
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn not_executed_in_error_chain_allows_retry() {
