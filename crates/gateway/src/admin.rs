@@ -61,7 +61,7 @@ pub use monitor::{Monitor, Readiness};
 pub use options::AdminOptions;
 use response::ApiError;
 pub use serve::serve;
-pub use session::Node;
+pub use session::NodeHandle;
 
 /// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
 /// and admin calls must not starve application traffic.

@@ -13,7 +13,8 @@ use tokio::sync::watch;
 
 use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
 use crate::admin::{
-    Access, AdminOptions, Monitor, Node, Readiness, Tokens, install_metrics, publish_build, publish_reload, router,
+    Access, AdminOptions, Monitor, NodeHandle, Readiness, Tokens, install_metrics, publish_build, publish_reload,
+    router,
 };
 use crate::config::Settings;
 use crate::error::Error;
@@ -88,7 +89,7 @@ struct RunningNode {
     observers: Observers,
 }
 
-impl Node for RunningNode {
+impl NodeHandle for RunningNode {
     fn invalidate(&self, id: OperationId) {
         self.engine.invalidate(id);
     }

@@ -131,7 +131,7 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
         tracing::warn!("without `admin.token`, a non-loopback address serves health and metrics only");
     }
     let has_failed = ShutdownSignal::default();
-    let start = Box::pin(Node::start(&config.settings, &[], keys, admin, &has_failed));
+    let start = Box::pin(NodeParts::start(&config.settings, &[], keys, admin, &has_failed));
     let Some(node) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
     node.admin.readiness.send_replace(Readiness::Ready);
     let store = node.engine.store().describe();
@@ -148,14 +148,14 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
 }
 
 /// Everything but the proxy.
-struct Node {
+struct NodeParts {
     engine: Engine,
     observers: Observers,
     guarantees: Arc<GuaranteeMonitor>,
     admin: AdminServer,
 }
 
-impl Node {
+impl NodeParts {
     /// Opens the store, starts the engine and enables the admin API.
     ///
     /// Without `routes`, the node only watches a store that belongs to an application. It neither
@@ -186,7 +186,7 @@ impl Node {
 struct Gateway {
     /// The current configuration.
     config: Config,
-    node: Node,
+    node: NodeParts,
     factory: ServiceFactory,
     handler: SharedHandler<Traced>,
     /// Shared with the task that watches the certificate files.
@@ -224,10 +224,10 @@ impl Gateway {
         tls: &Tls,
         admin: AdminServer,
         startup: &mut Startup,
-    ) -> Result<(Node, Option<Arc<JwtVerifier>>), Error> {
+    ) -> Result<(NodeParts, Option<Arc<JwtVerifier>>), Error> {
         let settings = &config.settings;
         let (background, store_answered) = (admin.background.clone(), startup.store_answered.clone());
-        let mut opening = pin!(Node::start(settings, &config.routes, keys, admin, &store_answered));
+        let mut opening = pin!(NodeParts::start(settings, &config.routes, keys, admin, &store_answered));
         let mut loading = pin!(jwt::verifier(settings, None, &background, settings.start_timeout.value));
         let mut quick_start = pin!(sleep(QUICK_START));
         let (mut node, mut verifier, mut has_keys) = (None, None, false);
@@ -260,7 +260,7 @@ impl Gateway {
     /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
     /// and executions finish under the configuration they started with.
     async fn reload(&mut self) -> Result<(), Error> {
-        let Node { engine, guarantees, admin, .. } = &self.node;
+        let NodeParts { engine, guarantees, admin, .. } = &self.node;
         let running = self.config.clone();
         let read_files = spawn_blocking(move || {
             let (config, needs_restart) = running.reload()?;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use http::header::COOKIE;
-use oncekey_proxy::server::{ErrorResponses, Handler};
+use oncekey_proxy::server::{ErrorResponses, HttpHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
 use oncekey_proxy::{Drain, ProxyService};
@@ -40,7 +40,7 @@ impl ServiceFactory {
         config: &Config,
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
-    ) -> Result<Handler<Traced>, Error> {
+    ) -> Result<HttpHandler<Traced>, Error> {
         let settings = &config.settings;
         let errors = error_responses(config)?;
         let auth = settings.auth_url.as_ref().map(|url| auth::forward_auth(url, settings)).transpose()?;
@@ -52,7 +52,7 @@ impl ServiceFactory {
             .with_routes(scopes::routes(config, verifier)?)
             .map_err(Error::usage)?;
         let upstream = build_upstream(config, &settings.upstream, tls, self.drain.clone());
-        Ok(Handler { service: Traced { inner: ProxyService::new(&layer, upstream) }, errors })
+        Ok(HttpHandler { service: Traced { inner: ProxyService::new(&layer, upstream) }, errors })
     }
 }
 

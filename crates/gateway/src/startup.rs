@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use http::Request;
 use oncekey_proxy::Drain;
-use oncekey_proxy::server::{self, ClientBody, Handler, HandlerSource, HttpService, ServiceFuture, SharedHandler};
+use oncekey_proxy::server::{self, ClientBody, HandlerSource, HttpHandler, HttpService, ServiceFuture, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_store::SystemClock;
 use oncekey_tower::internal::{Engine, ShutdownSignal};
@@ -49,7 +49,7 @@ impl Startup {
     /// Serves new requests with `handler`, which uses `engine`.
     pub(crate) fn serve(
         &mut self,
-        handler: Handler<Traced>,
+        handler: HttpHandler<Traced>,
         engine: &Engine,
         settings: &Settings,
         tls: &Tls,
@@ -91,10 +91,14 @@ struct WriteGate {
 impl WriteGate {
     /// Returns a source of handlers that bypasses the gate once it is open.
     fn into_source(self) -> HandlerSource {
-        Arc::new(move || -> Arc<Handler> {
+        Arc::new(move || -> Arc<HttpHandler> {
             let is_open = self.open.is_cancelled();
             let current = self.current.get();
-            if is_open { current } else { Arc::new(Handler { errors: current.errors.clone(), service: self.clone() }) }
+            if is_open {
+                current
+            } else {
+                Arc::new(HttpHandler { errors: current.errors.clone(), service: self.clone() })
+            }
         })
     }
 }

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use crate::database::{Connection, Database};
 use crate::error::Error;
 use crate::once::Once;
-use crate::operation::{Claim, Operation};
+use crate::operation::{ClaimOutcome, Operation};
 use crate::scope::{self, Id, Scope};
 use crate::sql::NewRecord;
 
@@ -84,14 +84,14 @@ impl<D: Database> Once<D> {
         let request = RequestParts { method: &Method::POST, path: "", query: None, headers: &headers, body: &body };
 
         let mut transaction = match operation.claim(&request).await? {
-            Claim::Granted(transaction) => transaction,
-            Claim::Completed(recorded) => {
+            ClaimOutcome::Granted(transaction) => transaction,
+            ClaimOutcome::Completed(recorded) => {
                 let result = serde_json::from_slice(recorded.body.as_deref().unwrap_or(b"null"));
                 return Ok(result.map_err(|error| Error::usage_caused_by(OLD_RESULT, error))?);
             }
-            Claim::Refused(Code::KeyReused) => return Err(Error::KeyReused.into()),
-            Claim::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UNKNOWN).into()),
-            Claim::Refused(_) => return Err(Error::InProgress.into()),
+            ClaimOutcome::Refused(Code::KeyReused) => return Err(Error::KeyReused.into()),
+            ClaimOutcome::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UNKNOWN).into()),
+            ClaimOutcome::Refused(_) => return Err(Error::InProgress.into()),
         };
         let (json, result) = match work(&mut transaction).await {
             Ok(result) => self.encode_result(&result)?,

@@ -26,7 +26,7 @@ const FIRST_DELAY: Duration = Duration::from_millis(5);
 const LONGEST_DELAY: Duration = Duration::from_millis(500);
 
 /// The result of [`Operation::claim`].
-pub(crate) enum Claim<D: Database> {
+pub(crate) enum ClaimOutcome<D: Database> {
     /// This transaction holds the key.
     Granted(D::Transaction),
     /// An earlier call has committed this response.
@@ -51,7 +51,7 @@ impl<'a, D: Database> Operation<'a, D> {
 
     /// Claims the key for `request`. While another transaction holds it, polls for up to `duplicate_wait`, and holds no
     /// connection in between. If that transaction rolls back, this call takes the key.
-    pub(crate) async fn claim(&mut self, request: &RequestParts<'_>) -> Result<Claim<D>, Error> {
+    pub(crate) async fn claim(&mut self, request: &RequestParts<'_>) -> Result<ClaimOutcome<D>, Error> {
         let Once { database, settings, sql, shared } = self.once;
         let mut fingerprint = Fingerprint::compute(request, &settings.recipe);
         let (started, mut delay, mut wait) = (Instant::now(), FIRST_DELAY, None);
@@ -64,14 +64,14 @@ impl<'a, D: Database> Operation<'a, D> {
             let (transaction, found) = result.inspect_err(|_| self.outcome = "store_error")?;
             let Some(found) = found else {
                 self.outcome = "failed";
-                return Ok(Claim::Granted(transaction));
+                return Ok(ClaimOutcome::Granted(transaction));
             };
             // Nothing was written. Before a replay, this commit waits for the synchronous standbys.
             D::commit(transaction).await.map_err(Error::database::<D>)?;
             match found {
                 Found::Completed(recorded) => {
                     self.outcome = if is_first { "replayed" } else { "waited" };
-                    return Ok(Claim::Completed(recorded));
+                    return Ok(ClaimOutcome::Completed(recorded));
                 }
                 // The settings have changed since the first request, so compare as that did (protocol rule F9).
                 Found::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
@@ -116,9 +116,9 @@ impl<'a, D: Database> Operation<'a, D> {
         Ok((transaction, found))
     }
 
-    fn refuse(&mut self, code: Code) -> Claim<D> {
+    fn refuse(&mut self, code: Code) -> ClaimOutcome<D> {
         self.outcome = telemetry::problem_outcome(code);
-        Claim::Refused(code)
+        ClaimOutcome::Refused(code)
     }
 
     /// Records the response in the transaction that holds the key, and commits both.

@@ -22,7 +22,7 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::milestones::Milestone;
 use crate::once::Once;
-use crate::operation::{Claim, Operation};
+use crate::operation::{ClaimOutcome, Operation};
 use crate::settings::{KEY_HEADER, Settings};
 use crate::settle::{Decision, settle};
 use crate::sql::{ABORTED, NewRecord, Recorded, Statements, TableUse};
@@ -175,14 +175,14 @@ impl<'a, D: Database> Attempt<'a, D> {
     async fn claim(&mut self) -> Result<D::Transaction, Substitute> {
         let Once { database, settings, sql, .. } = self.once;
         let result = match (&mut self.operation, self.request.decode_body(settings)) {
-            (None, _) => sql.begin(database).await.map(Claim::Granted),
+            (None, _) => sql.begin(database).await.map(ClaimOutcome::Granted),
             (Some(operation), Ok(body)) => operation.claim(&self.request.parts(&body)).await,
             (Some(_), Err(problem)) => return Err(self.reject(problem)),
         };
         match result {
-            Ok(Claim::Granted(transaction)) => Ok(transaction),
-            Ok(Claim::Completed(recorded)) => Err(self.replay(recorded)),
-            Ok(Claim::Refused(code)) => Err(self.reject(Problem::new(code))),
+            Ok(ClaimOutcome::Granted(transaction)) => Ok(transaction),
+            Ok(ClaimOutcome::Completed(recorded)) => Err(self.replay(recorded)),
+            Ok(ClaimOutcome::Refused(code)) => Err(self.reject(Problem::new(code))),
             Err(error) => Err(self.fail(&error, Some(Problem::new(Code::StoreUnavailable)))),
         }
     }

@@ -14,7 +14,7 @@ use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer, check_in_service};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
     RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use tokio_postgres::types::Type;
@@ -103,7 +103,7 @@ impl Store for PostgresStore {
         &self.info
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         let claim = Arc::new(claim);
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {

@@ -33,7 +33,7 @@ use self::activity::ActivityTracker;
 pub use self::body::{ClientBody, ClientBodyError};
 pub use self::connection::ServerOptions;
 use self::connection::{Client, Protocol, Server};
-pub use self::handler::{ErrorResponses, Handler, HandlerSource, HttpService, ServiceFuture, SharedHandler};
+pub use self::handler::{ErrorResponses, HandlerSource, HttpHandler, HttpService, ServiceFuture, SharedHandler};
 use self::limiter::ConnectionPermit;
 pub use self::validate::validate_http1;
 pub use crate::client_info::TlsInfo;

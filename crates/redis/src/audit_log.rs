@@ -8,7 +8,7 @@ use oncekey_core::Timestamp;
 use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES};
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::index_scan::{IndexScan, find_due};
 
@@ -50,7 +50,8 @@ pub(crate) async fn list(
 /// Deletes up to `limit` entries that exceed the age or size limit, and returns their count.
 pub(crate) async fn trim(client: &RedisClient, now: Timestamp, limit: usize) -> Result<usize, Error> {
     let index = |bucket| client.keys().index(bucket, "trail");
-    let counts = client.run_per_bucket(|bucket| Call::plain(bucket, redis::cmd("ZCARD").arg(index(bucket)).to_owned()));
+    let counts =
+        client.run_per_bucket(|bucket| RoutedCommand::plain(bucket, redis::cmd("ZCARD").arg(index(bucket)).to_owned()));
     let counts = counts.await?.iter().map(Value::count).collect::<Result<Vec<_>, _>>()?;
     let surplus = usize::try_from(counts.iter().sum::<u64>().saturating_sub(MAX_AUDIT_ENTRIES)).unwrap_or(usize::MAX);
     let max_age = i64::try_from(AUDIT_RETENTION.as_micros()).unwrap_or(i64::MAX);
@@ -63,7 +64,7 @@ pub(crate) async fn trim(client: &RedisClient, now: Timestamp, limit: usize) -> 
     let calls = oldest.iter().map(|(_, bucket, member)| {
         let mut command = redis::cmd("ZREM");
         command.arg(index(*bucket)).arg(member);
-        Call::plain(*bucket, command)
+        RoutedCommand::plain(*bucket, command)
     });
     client.run_all(calls).await.into_iter().try_for_each(|removed| removed.map(drop))?;
     Ok(oldest.len())

@@ -1,7 +1,7 @@
 //! Routes calls to the server that owns a bucket, and retries when the topology changes.
 //!
-//! A bucket is a partition of the store, whose keys share a cluster slot. In this module, a `Node`
-//! is a Redis server, not a oncekey process.
+//! A bucket is a partition of the store, whose keys share a cluster slot. In this module, "node" means
+//! a Redis `Server`, not a oncekey process.
 
 pub(crate) mod node;
 mod replication;
@@ -19,7 +19,7 @@ use parking_lot::{Mutex, RwLock};
 use redis::{Cmd, ToRedisArgs};
 use tokio::time::{Instant, sleep};
 
-use crate::connection::node::{Command, ConnectOptions, Node};
+use crate::connection::node::{Command, ConnectOptions, Server};
 use crate::connection::value::Value;
 use crate::error::Error;
 use crate::keys::{self, Keys};
@@ -33,12 +33,12 @@ const MAX_BACKOFF: Duration = Duration::from_millis(250);
 pub(crate) struct RedisClient {
     options: RedisOptions,
     connect_options: ConnectOptions,
-    sentinels: Vec<Arc<Node>>,
+    sentinels: Vec<Arc<Server>>,
     /// The index of the sentinel that answered last. It is asked first, so that one that is down causes no delay.
     preferred_sentinel: AtomicUsize,
-    nodes: Mutex<HashMap<Address, Arc<Node>>>,
+    nodes: Mutex<HashMap<Address, Arc<Server>>>,
     /// The master of each bucket. Empty until the first refresh.
-    masters_by_bucket: RwLock<Arc<[Arc<Node>]>>,
+    masters_by_bucket: RwLock<Arc<[Arc<Server>]>>,
     /// Locked for the duration of a refresh.
     last_refresh: tokio::sync::Mutex<Option<Instant>>,
 }
@@ -49,7 +49,7 @@ const SENTINEL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A command and the bucket to route it to.
 #[derive(Clone, Debug)]
-pub(crate) struct Call {
+pub(crate) struct RoutedCommand {
     pub(crate) bucket: u8,
     pub(crate) command: Command,
     pub(crate) wait_for_replicas: bool,
@@ -57,7 +57,7 @@ pub(crate) struct Call {
     pub(crate) at_most_once: bool,
 }
 
-impl Call {
+impl RoutedCommand {
     /// Creates a script call. All `keys` must be in the bucket's slot.
     pub(crate) fn script<const KEYS: usize>(
         script: &'static Script,
@@ -96,7 +96,7 @@ impl RedisClient {
         let sentinels = match &options.topology {
             Topology::Sentinel(addresses, _) => {
                 let connect_options = ConnectOptions::for_sentinels(&options)?;
-                addresses.iter().map(|address| Node::new(address.clone(), connect_options.clone())).collect()
+                addresses.iter().map(|address| Server::new(address.clone(), connect_options.clone())).collect()
             }
             Topology::Single(_) | Topology::Cluster(_) => Vec::new(),
         };
@@ -124,21 +124,21 @@ impl RedisClient {
 
     /// Starts a call to a script that uses `scripts/bucket.lua`. The caller appends the script's own
     /// arguments.
-    pub(crate) fn script(&self, script: &'static Script, bucket: u8) -> Call {
+    pub(crate) fn script(&self, script: &'static Script, bucket: u8) -> RoutedCommand {
         self.script_at(script, bucket, None)
     }
 
     /// Like [`script`](Self::script), but the script uses `now`, if given, instead of the store's clock.
-    pub(crate) fn script_at(&self, script: &'static Script, bucket: u8, now: Option<Timestamp>) -> Call {
+    pub(crate) fn script_at(&self, script: &'static Script, bucket: u8, now: Option<Timestamp>) -> RoutedCommand {
         let now = now.or_else(|| self.options.clock.as_ref().map(|clock| clock.now()));
         let now = now.map(|now| now.as_micros().to_be_bytes());
         let arguments = [now.as_slice().as_flattened(), self.keys().channel().as_bytes()];
-        Call::script(script, bucket, self.keys().for_script(bucket).each_ref(), arguments)
+        RoutedCommand::script(script, bucket, self.keys().for_script(bucket).each_ref(), arguments)
     }
 
     /// Runs a call, retrying transient errors until the configured timeout. Unless `at_most_once` is
     /// set, a write is also retried after a lost reply, since repeating its script is harmless.
-    pub(crate) async fn run(&self, call: Call) -> Result<Value, Error> {
+    pub(crate) async fn run(&self, call: RoutedCommand) -> Result<Value, Error> {
         let deadline = Instant::now() + self.options.timeout;
         let mut backoff = INITIAL_BACKOFF;
         // A write whose reply was lost, or that too few replicas acknowledged, may have been applied.
@@ -177,7 +177,7 @@ impl RedisClient {
     }
 
     /// Sends a call to the master of its bucket, and follows at most one cluster redirect.
-    async fn try_once(&self, call: &Call) -> Result<Value, Error> {
+    async fn try_once(&self, call: &RoutedCommand) -> Result<Value, Error> {
         let node = self.node(call.bucket).await?;
         let reply = Self::run_on(&node, call, false).await;
         match &reply {
@@ -200,7 +200,7 @@ impl RedisClient {
     }
 
     /// Runs a call on one server. Set `asking` to follow an ASK redirect.
-    async fn run_on(node: &Arc<Node>, call: &Call, asking: bool) -> Result<Value, Error> {
+    async fn run_on(node: &Arc<Server>, call: &RoutedCommand, asking: bool) -> Result<Value, Error> {
         if call.wait_for_replicas && node.options().wait_replicas > 0 {
             node.run_replicated(&call.command, asking).await
         } else {
@@ -209,19 +209,19 @@ impl RedisClient {
     }
 
     /// Runs calls concurrently and returns their results in order.
-    pub(crate) async fn run_all(&self, calls: impl IntoIterator<Item = Call>) -> Vec<Result<Value, Error>> {
+    pub(crate) async fn run_all(&self, calls: impl IntoIterator<Item = RoutedCommand>) -> Vec<Result<Value, Error>> {
         join_all(calls.into_iter().map(|call| self.run(call))).await
     }
 
     /// Runs one call per bucket. Fails if any call fails.
-    pub(crate) async fn run_per_bucket(&self, call: impl Fn(u8) -> Call) -> Result<Vec<Value>, Error> {
+    pub(crate) async fn run_per_bucket(&self, call: impl Fn(u8) -> RoutedCommand) -> Result<Vec<Value>, Error> {
         self.run_all(self.keys().buckets().map(call)).await.into_iter().collect()
     }
 
     /// Returns the distinct servers that own buckets.
-    pub(crate) async fn masters(&self) -> Result<Vec<Arc<Node>>, Error> {
+    pub(crate) async fn masters(&self) -> Result<Vec<Arc<Server>>, Error> {
         self.node(0).await?;
-        let mut masters: Vec<Arc<Node>> = Vec::new();
+        let mut masters: Vec<Arc<Server>> = Vec::new();
         for node in self.masters_by_bucket.read().iter() {
             if !masters.iter().any(|known| known.address == node.address) {
                 masters.push(Arc::clone(node));
@@ -231,7 +231,7 @@ impl RedisClient {
     }
 
     /// Returns the server that owns a bucket.
-    pub(crate) async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
+    pub(crate) async fn node(&self, bucket: u8) -> Result<Arc<Server>, Error> {
         if let Some(node) = self.masters_by_bucket.read().get(usize::from(bucket)) {
             return Ok(Arc::clone(node));
         }
@@ -240,16 +240,16 @@ impl RedisClient {
         map.get(usize::from(bucket)).cloned().ok_or_else(|| Error::NoMaster("no server owns the bucket".to_owned()))
     }
 
-    fn node_at(&self, address: Address) -> Arc<Node> {
+    fn node_at(&self, address: Address) -> Arc<Server> {
         let mut nodes = self.nodes.lock();
-        let node = nodes.entry(address.clone()).or_insert_with(|| Node::new(address, self.connect_options.clone()));
+        let node = nodes.entry(address.clone()).or_insert_with(|| Server::new(address, self.connect_options.clone()));
         Arc::clone(node)
     }
 
     /// Looks up the master of every bucket, on behalf of a call to `bucket`. Concurrent callers share one
     /// refresh.
     async fn refresh(&self, bucket: u8) -> Result<(), Error> {
-        let address_in = |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket)).map(|node| node.address.clone());
+        let address_in = |map: &Arc<[Arc<Server>]>| map.get(usize::from(bucket)).map(|node| node.address.clone());
         let before = address_in(&self.masters_by_bucket.read());
         let mut last_refresh = self.last_refresh.lock().await;
         let is_fresh = last_refresh.is_some_and(|at: Instant| at.elapsed() < MIN_REFRESH_INTERVAL) && before.is_some();
@@ -258,7 +258,7 @@ impl RedisClient {
         if is_fresh || address_in(&self.masters_by_bucket.read()) != before {
             return Ok(());
         }
-        let map: Vec<Arc<Node>> = match &self.options.topology {
+        let map: Vec<Arc<Server>> = match &self.options.topology {
             Topology::Single(address) => vec![self.node_at(address.clone())],
             Topology::Sentinel(_, master) => vec![self.node_at(self.query_sentinels(master).await?)],
             Topology::Cluster(seeds) => self.query_cluster(seeds).await?,
@@ -308,12 +308,12 @@ impl RedisClient {
         Err(last_error.into_unambiguous())
     }
 
-    async fn query_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Node>>, Error> {
+    async fn query_cluster(&self, seeds: &[Address]) -> Result<Vec<Arc<Server>>, Error> {
         let known: Vec<Address> = self.nodes.lock().keys().cloned().collect();
         let mut last_error = Error::NoMaster("no cluster nodes are configured".to_owned());
         for address in known.iter().chain(seeds) {
             // Replicas also know the slot map.
-            let node = Node::new(address.clone(), self.connect_options.allow_replicas());
+            let node = Server::new(address.clone(), self.connect_options.allow_replicas());
             match node.send(redis::cmd("CLUSTER").arg("SLOTS"), false).await {
                 Ok(slots) => match self.parse_slots(slots, address)? {
                     Some(map) => return Ok(map),
@@ -327,7 +327,7 @@ impl RedisClient {
 
     /// Maps buckets to masters from a CLUSTER SLOTS reply, in which each range is
     /// `[first, last, [host, port, …], …]`. Returns `None` if a bucket has no master.
-    fn parse_slots(&self, slots: Value, queried: &Address) -> Result<Option<Vec<Arc<Node>>>, Error> {
+    fn parse_slots(&self, slots: Value, queried: &Address) -> Result<Option<Vec<Arc<Server>>>, Error> {
         let mut ranges = Vec::new();
         for range in slots.into_vec()? {
             let mut parts = range.into_vec()?.into_iter();

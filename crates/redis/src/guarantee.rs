@@ -12,7 +12,7 @@ use oncekey_core::GuaranteeLevel::{AtMostOnceUntilFailover, BestEffort};
 use oncekey_store::Guarantee;
 
 use crate::connection::RedisClient;
-use crate::connection::node::Node;
+use crate::connection::node::Server;
 use crate::connection::value::Value;
 use crate::error::Error;
 
@@ -36,7 +36,7 @@ pub(crate) async fn guarantee(client: &RedisClient) -> Result<Guarantee, Error> 
 }
 
 /// Reads settings with CONFIG. If that is not permitted, INFO provides some of them.
-async fn read_settings(master: &Node) -> Result<Settings, Error> {
+async fn read_settings(master: &Server) -> Result<Settings, Error> {
     let mut settings = Settings::default();
     let info = query(master, &redis::cmd("INFO")).await?.map(Value::bytes).transpose()?.unwrap_or_default();
     let info = String::from_utf8_lossy(&info);
@@ -69,7 +69,7 @@ async fn read_settings(master: &Node) -> Result<Settings, Error> {
 }
 
 /// Returns `None` if the server rejects the command.
-async fn query(master: &Node, command: &redis::Cmd) -> Result<Option<Value>, Error> {
+async fn query(master: &Server, command: &redis::Cmd) -> Result<Option<Value>, Error> {
     match master.send(command, false).await {
         Ok(reply) => Ok(Some(reply)),
         Err(Error::Rejected { .. }) => Ok(None),

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use oncekey_core::Timestamp;
 use oncekey_store::Cursor;
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::scripts::INDEX_PAGE;
 
@@ -143,7 +143,7 @@ pub(crate) async fn find_due(
         let mut command = redis::cmd("ZRANGEBYSCORE");
         command.arg(client.keys().index(bucket, index)).arg("-inf").arg(now.as_micros());
         command.arg("WITHSCORES").arg("LIMIT").arg(0).arg(share);
-        Call::plain(bucket, command)
+        RoutedCommand::plain(bucket, command)
     };
     let mut due = Vec::new();
     let mut has_more = false;

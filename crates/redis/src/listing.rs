@@ -10,7 +10,7 @@ use oncekey_core::{OperationId, Record, State};
 use oncekey_store::{Cursor, Filter, Page, RecordSnapshot};
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::index_scan::IndexScan;
 use crate::records::scan::{MAX_STEP, Scan};
@@ -149,7 +149,7 @@ async fn is_indexed(client: &RedisClient, record: &Record) -> Result<bool, Error
     };
     let id = record.identity.id();
     let bucket = client.keys().bucket(id);
-    let call = Call::plain(bucket, redis::cmd("ZSCORE")).arg(client.keys().index(bucket, index));
+    let call = RoutedCommand::plain(bucket, redis::cmd("ZSCORE")).arg(client.keys().index(bucket, index));
     Ok(!matches!(client.run(call.arg(&id.as_bytes()[..])).await?, Value::Nil))
 }
 

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::options::RedisOptions;
 use crate::records::notifications::CompletionListener;
@@ -58,13 +58,13 @@ impl RedisLocks {
         })
     }
 
-    fn script(&self, script: &'static Script, id: OperationId) -> Call {
+    fn script(&self, script: &'static Script, id: OperationId) -> RoutedCommand {
         // An empty first argument selects the server's clock.
-        Call::script(script, self.client.keys().bucket(id), [self.client.keys().lock(id)], [""])
+        RoutedCommand::script(script, self.client.keys().bucket(id), [self.client.keys().lock(id)], [""])
     }
 
     /// Returns `None` if Redis is unavailable or slow.
-    async fn run(&self, call: Call) -> Option<Value> {
+    async fn run(&self, call: RoutedCommand) -> Option<Value> {
         let breaker = &self.breakers[usize::from(call.bucket)];
         if !breaker.allow() {
             return None;
@@ -97,7 +97,7 @@ impl OperationLocks for RedisLocks {
 
     async fn get(&self, id: OperationId) -> Option<Vec<u8>> {
         let keys = self.client.keys();
-        let value = self.run(Call::plain(keys.bucket(id), redis::cmd("GET")).arg(keys.lock(id))).await?;
+        let value = self.run(RoutedCommand::plain(keys.bucket(id), redis::cmd("GET")).arg(keys.lock(id))).await?;
         value.bytes().ok().filter(|value| !value.is_empty())
     }
 

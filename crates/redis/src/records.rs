@@ -18,7 +18,7 @@ use oncekey_core::{Namespace, OperationId, OwnerId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::keys::SHARED_BUCKET;
 use crate::schema::record::{self, Header, RecordValue};
@@ -88,7 +88,7 @@ fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) 
 }
 
 /// Appends each ID as an argument.
-fn with_ids(call: Call, ids: &[OperationId]) -> Call {
+fn with_ids(call: RoutedCommand, ids: &[OperationId]) -> RoutedCommand {
     ids.iter().fold(call, |call, id| call.arg(&id.as_bytes()[..]))
 }
 
@@ -137,7 +137,7 @@ pub(crate) async fn read_running(
     offset: usize,
     now: Option<Timestamp>,
 ) -> Result<Vec<Reading>, Error> {
-    let call = Call::plain(bucket, redis::cmd("ZRANGE")).arg(client.keys().index(bucket, "running"));
+    let call = RoutedCommand::plain(bucket, redis::cmd("ZRANGE")).arg(client.keys().index(bucket, "running"));
     let ids = client.run(call.arg(offset).arg(offset + CHUNK_SIZE - 1)).await?.into_vec()?;
     let ids: Vec<_> = ids.into_iter().map(Value::id).collect::<Result<_, _>>()?;
     read_metadata(client, &ids, now).await
@@ -173,7 +173,8 @@ pub(crate) async fn has_leases(client: &RedisClient, namespaces: Vec<Namespace>)
         // Empty unless a test overrides the clock.
         let now = client.options().clock.as_ref().map(|clock| clock.now().as_micros().to_be_bytes());
         let arguments = [now.as_slice().as_flattened()];
-        let call = Call::script(&HAS_LEASES, SHARED_BUCKET, keys.for_script(SHARED_BUCKET).each_ref(), arguments);
+        let call =
+            RoutedCommand::script(&HAS_LEASES, SHARED_BUCKET, keys.for_script(SHARED_BUCKET).each_ref(), arguments);
         if client.run(call).await?.count()? > 0 {
             return Ok(true);
         }
@@ -185,7 +186,7 @@ pub(crate) async fn has_leases(client: &RedisClient, namespaces: Vec<Namespace>)
 pub(crate) async fn add_replays(client: &RedisClient, replays: &[(OperationId, u32)]) -> Result<(), Error> {
     let mut calls = Vec::new();
     for (bucket, counts) in chunks_by_bucket(client, replays, |(id, _)| *id) {
-        let call = Call { at_most_once: true, ..client.script(&REPLAYS, bucket) };
+        let call = RoutedCommand { at_most_once: true, ..client.script(&REPLAYS, bucket) };
         calls.push(counts.iter().fold(call, |call, (id, count)| call.arg(&id.as_bytes()[..]).arg(count)));
     }
     client.run_all(calls).await.into_iter().try_for_each(|result| result.map(drop))

@@ -11,7 +11,7 @@ use oncekey_store::transfer::CopyMarker;
 
 use crate::RedisOptions;
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::keys::SHARED_BUCKET;
 use crate::scripts::SET_COPY_MARKER;
@@ -52,7 +52,7 @@ pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreErro
         let buckets = u32::from(client.keys().buckets().end);
         for (name, value) in [(BUCKETS_KEY, buckets), (LAYOUT_KEY, LAYOUT_VERSION)] {
             client
-                .run(Call::plain(SHARED_BUCKET, redis::cmd("SET")).arg(client.keys().shared(name)).arg(value))
+                .run(RoutedCommand::plain(SHARED_BUCKET, redis::cmd("SET")).arg(client.keys().shared(name)).arg(value))
                 .await?;
         }
     }
@@ -78,7 +78,7 @@ pub(crate) async fn check(client: &RedisClient) -> Result<u32, Error> {
 }
 
 async fn read_number(client: &RedisClient, name: &str) -> Result<Option<i64>, Error> {
-    match client.run(Call::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(name))).await? {
+    match client.run(RoutedCommand::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(name))).await? {
         Value::Nil => Ok(None),
         found => found.number().map(Some),
     }
@@ -91,7 +91,7 @@ pub(crate) async fn restore_marker(client: &RedisClient) {
     let mut command = redis::cmd("MSETNX");
     command.arg(keys.shared(BUCKETS_KEY)).arg(u32::from(keys.buckets().end));
     command.arg(keys.shared(LAYOUT_KEY)).arg(LAYOUT_VERSION);
-    if let Err(error) = client.run(Call::plain(SHARED_BUCKET, command)).await {
+    if let Err(error) = client.run(RoutedCommand::plain(SHARED_BUCKET, command)).await {
         tracing::debug!(%error, "cannot restore the layout marker");
     }
 }
@@ -104,7 +104,7 @@ pub(crate) async fn register(client: &RedisClient, namespace: &Namespace) {
     }
     let mut command = redis::cmd("HSET");
     command.arg(client.keys().shared(NAMESPACES_KEY)).arg(namespace.as_str()).arg("");
-    if let Err(error) = client.run(Call::plain(SHARED_BUCKET, command)).await {
+    if let Err(error) = client.run(RoutedCommand::plain(SHARED_BUCKET, command)).await {
         tracing::debug!(%error, "cannot register the namespace");
     }
 }
@@ -114,7 +114,7 @@ pub(crate) async fn namespaces(client: &RedisClient) -> Result<Vec<Namespace>, E
     let mut command = redis::cmd("HKEYS");
     command.arg(client.keys().shared(NAMESPACES_KEY));
     let mut namespaces = vec![Namespace::default()];
-    for name in client.run(Call::plain(SHARED_BUCKET, command)).await?.into_vec()? {
+    for name in client.run(RoutedCommand::plain(SHARED_BUCKET, command)).await?.into_vec()? {
         namespaces.push(name.text()?.parse().map_err(|_| Error::UnexpectedReply)?);
     }
     namespaces.sort_by(|left, right| left.as_str().cmp(right.as_str()));
@@ -123,7 +123,8 @@ pub(crate) async fn namespaces(client: &RedisClient) -> Result<Vec<Namespace>, E
 
 /// Returns the marker left by `oncekey copy`.
 pub(crate) async fn copy_marker(client: &RedisClient) -> Result<Option<CopyMarker>, StoreError> {
-    match client.run(Call::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(COPY_KEY))).await? {
+    match client.run(RoutedCommand::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(COPY_KEY))).await?
+    {
         Value::Nil => Ok(None),
         marker => marker.text()?.parse().map(Some),
     }
@@ -132,6 +133,6 @@ pub(crate) async fn copy_marker(client: &RedisClient) -> Result<Option<CopyMarke
 /// See [`oncekey_store::transfer::Transfer::set_copy_marker`].
 pub(crate) async fn set_copy_marker(client: &RedisClient, marker: Option<&CopyMarker>) -> Result<(), Error> {
     let marker = marker.map(CopyMarker::to_string).unwrap_or_default();
-    let call = Call::script(&SET_COPY_MARKER, SHARED_BUCKET, [client.keys().shared(COPY_KEY)], ["", &marker]);
-    client.run(Call { wait_for_replicas: true, ..call }).await.map(drop)
+    let call = RoutedCommand::script(&SET_COPY_MARKER, SHARED_BUCKET, [client.keys().shared(COPY_KEY)], ["", &marker]);
+    client.run(RoutedCommand { wait_for_replicas: true, ..call }).await.map(drop)
 }

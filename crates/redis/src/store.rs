@@ -9,12 +9,12 @@ use futures_util::future::{join, join_all};
 use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
     RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use tokio::task::JoinSet;
 
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::options::RedisOptions;
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
@@ -53,7 +53,7 @@ impl RedisStore {
             // A claim is not sent again after a lost reply. The lost command could still reach Redis
             // after the key has been released, and would then claim the key again. The engine removes
             // such a claim only if it has seen the error.
-            claims: Batcher::start(&client, |client, bucket| Call {
+            claims: Batcher::start(&client, |client, bucket| RoutedCommand {
                 wait_for_replicas: true,
                 at_most_once: true,
                 ..client.script(&CLAIM, bucket)
@@ -79,7 +79,7 @@ impl Store for RedisStore {
         &self.info
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         claims::claim(&self.client, &self.claims, &claim).await
     }
 

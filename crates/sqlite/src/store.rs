@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
     Outcome, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 use rusqlite::Connection;
@@ -100,7 +100,7 @@ impl Store for SqliteStore {
         &self.info
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         let id = claim.identity.id();
         let claim = Arc::new(claim);
         for _ in 0..MAX_CLAIM_ATTEMPTS {

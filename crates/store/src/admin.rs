@@ -14,7 +14,7 @@ use crate::audit::{AuditChange, AuditEntry, AuditFilter, AuditSubject, Operator}
 use crate::change;
 use crate::copy::{PAGE_BYTES, is_completed_transaction};
 use crate::error::StoreError;
-use crate::handle::{Call, StoreHandle};
+use crate::handle::{CallKind, StoreHandle};
 use crate::listing::Filter;
 use crate::record::{FullRecord, RecordSnapshot};
 use crate::store::{Expected, SweepStats, Update};
@@ -145,7 +145,7 @@ impl StoreHandle {
         let mut tried = HashMap::new();
         while !pending.is_empty() {
             let mut updates = Vec::new();
-            for found in self.measure(Call::Untimed, self.backend().get_many(&pending)).await? {
+            for found in self.measure(CallKind::Untimed, self.backend().get_many(&pending)).await? {
                 let Record { identity, token, state, .. } = &found.record;
                 let previous = tried.insert(identity.id(), (*token, *state));
                 match self.prepare(&found, command, previous).await? {
@@ -195,7 +195,7 @@ impl StoreHandle {
             return Ok(false);
         }
         let ids: Vec<_> = (1..=MAX_REDIRECTS).map(|step| first.record.identity.after_redirects(step).id()).collect();
-        let found = self.measure(Call::Untimed, self.backend().get_many(&ids)).await?;
+        let found = self.measure(CallKind::Untimed, self.backend().get_many(&ids)).await?;
         Ok(found.iter().any(|next| next.record.times.expires.is_none_or(|expires| expires > next.now)))
     }
 

@@ -15,7 +15,7 @@ use oncekey_core::{
     EffectiveState, Event, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
 };
 
-use crate::record::Claim;
+use crate::record::ClaimRequest;
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
 const TOKEN_ACCEPTED: bool = true;
@@ -36,7 +36,7 @@ pub enum ClaimChange {
 
 /// Applies a claim. `existing` is the record with the same identity and whether its owner's lease
 /// is valid at `now`.
-pub fn on_claim(existing: Option<(&Record, bool)>, claim: &Claim, now: Timestamp) -> ClaimChange {
+pub fn on_claim(existing: Option<(&Record, bool)>, claim: &ClaimRequest, now: Timestamp) -> ClaimChange {
     let Some((record, owner_alive)) = existing else { return put_claim(None, claim, now) };
     if record.token == claim.token && record.state == State::Processing {
         return ClaimChange::AlreadyGranted { attempt: record.attempts };
@@ -54,7 +54,7 @@ pub fn on_claim(existing: Option<(&Record, bool)>, claim: &Claim, now: Timestamp
 }
 
 /// `previous` is the record of an earlier attempt at the same operation.
-fn put_claim(previous: Option<&Record>, claim: &Claim, now: Timestamp) -> ClaimChange {
+fn put_claim(previous: Option<&Record>, claim: &ClaimRequest, now: Timestamp) -> ClaimChange {
     let Ok(state) = transition(previous.map(|record| record.state), Event::Claim, TOKEN_ACCEPTED) else {
         return ClaimChange::Exists;
     };

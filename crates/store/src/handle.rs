@@ -16,7 +16,7 @@ use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 use crate::locks::OperationLocks;
-use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
+use crate::record::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::store::{Expected, Store, SweepStats, Update};
 
 /// The client of a [`Store`]. It adds metrics, operator actions and, optionally, encryption and locks.
@@ -46,7 +46,7 @@ struct Parts {
     cipher: Option<Arc<dyn Cipher>>,
     locks: Option<Arc<dyn OperationLocks>>,
     is_out_of_service: Arc<AtomicBool>,
-    /// The duration of each kind of [`Call`].
+    /// The duration of each [`CallKind`].
     durations: [Histogram; 5],
     errors: Counter,
     deleted: Counter,
@@ -55,7 +55,7 @@ struct Parts {
 
 /// The values of the label `op`. Calls that are rare or may scan are not timed.
 #[derive(Clone, Copy)]
-pub(crate) enum Call {
+pub(crate) enum CallKind {
     Claim,
     Renew,
     Complete,
@@ -67,7 +67,7 @@ pub(crate) enum Call {
 /// Times a store call. A call that is dropped early has timed out and counts as an error.
 struct CallTimer<'a> {
     parts: &'a Parts,
-    call: Call,
+    call: CallKind,
     started: Instant,
     failed: bool,
 }
@@ -86,7 +86,7 @@ impl Drop for CallTimer<'_> {
 /// Encrypts and decrypts stored values. The `encryption` feature provides the only implementation.
 pub(crate) trait Cipher: Send + Sync {
     /// Encrypts the fingerprint.
-    fn encrypt_claim(&self, claim: &mut Claim) -> Result<(), StoreError>;
+    fn encrypt_claim(&self, claim: &mut ClaimRequest) -> Result<(), StoreError>;
 
     /// Encrypts a response so that only a record with this ID, token and state can decrypt it.
     fn encrypt_response(
@@ -162,7 +162,7 @@ impl StoreHandle {
     }
 
     /// See [`Store::claim`]. Fails with `Misconfigured` for a claim in another namespace.
-    pub async fn claim(&self, mut claim: Claim) -> Result<ClaimResult, StoreError> {
+    pub async fn claim(&self, mut claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         if claim.identity.namespace() != self.namespace() {
             let (claimed, bound) = (claim.identity.namespace().as_str(), self.namespace().as_str());
             let message =
@@ -172,7 +172,7 @@ impl StoreHandle {
         if let Some(cipher) = &self.0.cipher {
             cipher.encrypt_claim(&mut claim)?;
         }
-        let mut result = self.measure(Call::Claim, self.0.store.claim(claim)).await?;
+        let mut result = self.measure(CallKind::Claim, self.0.store.claim(claim)).await?;
         if let ClaimResult::Exists(found) = &mut result {
             self.decrypt(found);
         }
@@ -187,7 +187,7 @@ impl StoreHandle {
         // Only `Complete` and `Fail` have a response.
         let state = if outcome.event == Event::Complete { State::Completed } else { State::Failed };
         outcome.response = outcome.response.map(|response| self.encrypt(id, token, state, response)).transpose()?;
-        let mut result = self.measure(Call::Complete, self.0.store.finish(id, token, outcome)).await?;
+        let mut result = self.measure(CallKind::Complete, self.0.store.finish(id, token, outcome)).await?;
         if let WriteResult::Fenced(Some(found)) = &mut result {
             self.decrypt(found);
         }
@@ -196,7 +196,7 @@ impl StoreHandle {
 
     /// See [`Store::get`].
     pub async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let mut found = self.measure(Call::Lookup, self.0.store.get(id)).await?;
+        let mut found = self.measure(CallKind::Lookup, self.0.store.get(id)).await?;
         if let Some(found) = &mut found {
             self.decrypt(found);
         }
@@ -205,7 +205,7 @@ impl StoreHandle {
 
     /// See [`Store::get_many`].
     pub async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let mut found = self.measure(Call::Lookup, self.0.store.get_many(ids)).await?;
+        let mut found = self.measure(CallKind::Lookup, self.0.store.get_many(ids)).await?;
         self.decrypt_quietly(&mut found);
         Ok(found)
     }
@@ -217,7 +217,7 @@ impl StoreHandle {
 
     /// See [`Store::heartbeat`].
     pub async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        let call = if lease.is_zero() { Call::Untimed } else { Call::Renew };
+        let call = if lease.is_zero() { CallKind::Untimed } else { CallKind::Renew };
         let result = self.measure(call, self.0.store.heartbeat(owner, lease)).await;
         if !lease.is_zero() && result.as_ref().err().is_none_or(StoreError::is_out_of_service) {
             self.0.is_out_of_service.store(result.is_err(), Ordering::Relaxed);
@@ -239,7 +239,7 @@ impl StoreHandle {
 
     /// See [`Store::sweep`].
     pub async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
-        let stats = self.measure(Call::Sweep, self.0.store.sweep(now, limit)).await?;
+        let stats = self.measure(CallKind::Sweep, self.0.store.sweep(now, limit)).await?;
         self.0.deleted.increment(stats.deleted);
         self.0.marked_unknown.increment(stats.marked_unknown);
         Ok(stats)
@@ -250,12 +250,12 @@ impl StoreHandle {
         if replays.is_empty() {
             return Ok(());
         }
-        self.measure(Call::Untimed, self.0.store.add_replays(replays)).await
+        self.measure(CallKind::Untimed, self.0.store.add_replays(replays)).await
     }
 
     /// See [`Store::guarantee`].
     pub async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        self.measure(Call::Untimed, self.0.store.guarantee()).await
+        self.measure(CallKind::Untimed, self.0.store.guarantee()).await
     }
 
     /// Changes when a completed record expires. Returns `false` unless it is completed and has `token`.
@@ -271,12 +271,12 @@ impl StoreHandle {
             let put = Some(FullRecord { record, response });
             Ok(store.update(vec![Update { id, expected, put, audit: None }]).await? == [true])
         };
-        self.measure(Call::Complete, update).await
+        self.measure(CallKind::Complete, update).await
     }
 
     /// See [`Store::list`].
     pub async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let mut page = self.measure(Call::Untimed, self.0.store.list(filter, cursor, limit)).await?;
+        let mut page = self.measure(CallKind::Untimed, self.0.store.list(filter, cursor, limit)).await?;
         self.decrypt_quietly(&mut page.records);
         Ok(page)
     }
@@ -288,18 +288,18 @@ impl StoreHandle {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.measure(Call::Untimed, self.0.store.audit_log(filter, cursor, limit)).await
+        self.measure(CallKind::Untimed, self.0.store.audit_log(filter, cursor, limit)).await
     }
 
     /// Returns values for monitoring. It is cheap enough for every node to call every few seconds, so
     /// large counts are estimates.
     pub async fn stats(&self) -> Result<Gauges, StoreError> {
-        self.measure(Call::Untimed, self.0.store.stats(Counting::Bounded)).await
+        self.measure(CallKind::Untimed, self.0.store.stats(Counting::Bounded)).await
     }
 
     /// Counts the records as exactly as the store can, possibly by a full scan.
     pub async fn count(&self) -> Result<Stats, StoreError> {
-        Ok(self.measure(Call::Untimed, self.0.store.stats(Counting::Exact)).await?.stats)
+        Ok(self.measure(CallKind::Untimed, self.0.store.stats(Counting::Exact)).await?.stats)
     }
 
     /// See [`Store::update`]. It takes records in their stored form.
@@ -307,13 +307,13 @@ impl StoreHandle {
         if updates.is_empty() {
             return Ok(Vec::new());
         }
-        self.measure(Call::Untimed, self.0.store.update(updates)).await
+        self.measure(CallKind::Untimed, self.0.store.update(updates)).await
     }
 
     /// Records the duration and any failure of a call.
     pub(crate) async fn measure<T>(
         &self,
-        call: Call,
+        call: CallKind,
         future: impl Future<Output = Result<T, StoreError>>,
     ) -> Result<T, StoreError> {
         let mut timer = CallTimer { parts: &self.0, call, started: Instant::now(), failed: true };

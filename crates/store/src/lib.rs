@@ -44,5 +44,7 @@ pub use handle::StoreHandle;
 pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
-pub use record::{Claim, ClaimResult, ExpectedRecord, FOREVER, FullRecord, Outcome, RecordSnapshot, WriteResult};
+pub use record::{
+    ClaimRequest, ClaimResult, ExpectedRecord, FOREVER, FullRecord, Outcome, RecordSnapshot, WriteResult,
+};
 pub use store::{Expected, Store, StoreInfo, SweepStats, Update};

@@ -11,9 +11,9 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
-    AUDIT_RETENTION, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Expected, Filter, FullRecord,
-    Gauges, Guarantee, Outcome, Page, RecordSnapshot, Stats, Store, StoreError, StoreInfo, SweepStats, SystemClock,
-    Update, WriteResult,
+    AUDIT_RETENTION, AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock, Counting, Cursor, Expected, Filter,
+    FullRecord, Gauges, Guarantee, Outcome, Page, RecordSnapshot, Stats, Store, StoreError, StoreInfo, SweepStats,
+    SystemClock, Update, WriteResult,
 };
 use table::{EncodedResponse, Entry, Table};
 
@@ -66,7 +66,7 @@ impl Store for MemoryStore {
         &self.info
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         let id = claim.identity.id();
         let (mut table, now) = self.lock();
         let existing = table.records.get(&id).map(|entry| (&*entry.record, table.is_alive(entry.record.owner, now)));

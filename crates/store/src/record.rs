@@ -17,7 +17,7 @@ pub const FOREVER: Duration = Duration::from_hours(250 * 365 * 24);
 
 /// A request to claim a record. Retries of the call must use the same token.
 #[derive(Clone, Debug)]
-pub struct Claim {
+pub struct ClaimRequest {
     /// Namespace, scope and key.
     pub identity: Identity,
     /// 128 random bits, new for each claim.

@@ -10,7 +10,7 @@ use crate::audit::{AuditEntry, AuditFilter, AuditPage};
 use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
-use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
+use crate::record::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::transfer::Transfer;
 
 /// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
@@ -31,13 +31,13 @@ pub trait Store: Send + Sync + 'static {
     /// Inserts a `processing` record or returns the existing one (protocol rule E1). A granted
     /// claim is durable.
     ///
-    /// With [`Claim::replaces`], the claim replaces a record that still has the expected token and
+    /// With [`ClaimRequest::replaces`], the claim replaces a record that still has the expected token and
     /// state, unless that record's claim has become valid again. A `processing` record that already
     /// has this claim's token yields `Granted`, since the earlier acknowledgement was lost.
     ///
     /// A store must report a lost reply as `MayHaveBeenApplied` instead of sending the claim again,
     /// so that the caller can watch for the first copy to arrive late.
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError>;
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError>;
 
     /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it. `Written`
     /// means that the outcome is durable.

@@ -59,7 +59,7 @@ use tracing::Span;
 
 pub use self::attempt::{Attempt, NotExecuted};
 use self::call::Answer;
-pub use self::call::{Call, CallResult, Classified, Execution, Failure, Handler};
+pub use self::call::{AttemptResponse, Call, CallResult, Classified, Failure, Handler};
 use self::flight::{LeaderGuard, Role};
 use self::follower::Follower;
 use self::leader::{Caller, Leader};

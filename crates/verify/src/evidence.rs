@@ -57,7 +57,7 @@ impl Observation {
 
 /// How a successful response relates to an earlier one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Execution {
+pub(crate) enum ExecutionMatch {
     Same,
     Different,
     Unknown,
@@ -84,19 +84,19 @@ impl Evidence {
     }
 
     /// Compares identifiers if both responses have them, and otherwise relies on the replay header.
-    pub(crate) fn compare(&self, original: &Observation, later: &Observation) -> Execution {
+    pub(crate) fn compare(&self, original: &Observation, later: &Observation) -> ExecutionMatch {
         let pairs = self.identifiers.iter().map(|position| original.value(position).zip(later.value(position)));
         match pairs.collect::<Option<Vec<_>>>().filter(|pairs| !pairs.is_empty()) {
-            Some(pairs) if pairs.iter().all(|(first, second)| first == second) => Execution::Same,
-            Some(_) => Execution::Different,
-            None if self.is_marked(later) => Execution::Same,
+            Some(pairs) if pairs.iter().all(|(first, second)| first == second) => ExecutionMatch::Same,
+            Some(_) => ExecutionMatch::Different,
+            None if self.is_marked(later) => ExecutionMatch::Same,
             None if self.marks_replays
                 && self.identifiers.is_empty()
                 && later.response.status == original.response.status =>
             {
-                Execution::Different
+                ExecutionMatch::Different
             }
-            None => Execution::Unknown,
+            None => ExecutionMatch::Unknown,
         }
     }
 

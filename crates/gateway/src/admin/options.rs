@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use crate::admin::access::Access;
 use crate::admin::monitor::{Monitor, Readiness};
-use crate::admin::session::{Node, Session};
+use crate::admin::session::{NodeHandle, Session};
 use crate::admin::view::Guarantees;
 
 /// Extracts the state that all handlers share.
@@ -33,7 +33,7 @@ pub struct AdminOptions {
     /// The history of the metrics, and the health derived from it.
     pub monitor: Arc<Monitor>,
     /// The running node.
-    pub node: Arc<dyn Node>,
+    pub node: Arc<dyn NodeHandle>,
     /// Whether this node handles client requests. If not, the dashboard shows only the store.
     pub has_proxy: bool,
 }

@@ -14,7 +14,7 @@ use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, 
 pub(crate) const PAGE_SIZE: u32 = 1000;
 
 /// What the admin API needs from its running node.
-pub trait Node: Send + Sync {
+pub trait NodeHandle: Send + Sync {
     /// Evicts a record from the replay cache.
     fn invalidate(&self, id: OperationId);
     /// Whether the node trusts the store's clock. It stops doing so when that clock jumps ahead, and no
@@ -36,7 +36,7 @@ pub(crate) struct Session<'a> {
     pub(crate) timeout: Duration,
     /// `None` in a command. It does not run long enough to notice a jump of the store's clock, so it always
     /// trusts that clock.
-    pub(crate) node: Option<&'a dyn Node>,
+    pub(crate) node: Option<&'a dyn NodeHandle>,
 }
 
 impl<'a> Session<'a> {
@@ -51,7 +51,7 @@ impl<'a> Session<'a> {
     }
 
     fn trusts_clock(self) -> bool {
-        self.node.is_none_or(Node::trusts_clock)
+        self.node.is_none_or(NodeHandle::trusts_clock)
     }
 
     /// Returns up to `limit` unexpired records and the cursor of the next page.

@@ -5,8 +5,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
-    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee,
+    Outcome, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
 };
 
 use crate::config::{Settings, StoreUrl};
@@ -40,7 +40,7 @@ impl Store for UnopenedStore {
         Ok(SystemClock.now())
     }
 
-    async fn claim(&self, _: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, _: ClaimRequest) -> Result<ClaimResult, StoreError> {
         unavailable()
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 use oncekey_core::{Event, OperationId, Timestamp};
-use oncekey_store::{Claim, RecordSnapshot};
+use oncekey_store::{ClaimRequest, RecordSnapshot};
 use tokio_postgres::types::Type;
 
 use crate::connection::Session;
@@ -21,7 +21,7 @@ use crate::types::{Params, PgTimestamp};
 
 /// A pending write to one record.
 pub(crate) enum Change {
-    Claim(Arc<Claim>),
+    Claim(Arc<ClaimRequest>),
     Finish(Finish),
 }
 
@@ -83,9 +83,9 @@ impl DuplicateRate {
     /// At this rate, reading first is cheaper than attempting the insert.
     const HIGH: usize = 300;
 
-    fn update(&mut self, claims: &[&Claim], results: &Results) {
+    fn update(&mut self, claims: &[&ClaimRequest], results: &Results) {
         let is_granted =
-            |claim: &Claim| matches!(results.get(&claim.identity.id()), Some(Ok(ChangeResult::Written { .. })));
+            |claim: &ClaimRequest| matches!(results.get(&claim.identity.id()), Some(Ok(ChangeResult::Written { .. })));
         let duplicates = claims.iter().filter(|claim| !is_granted(claim)).count();
         if let Some(rate) = (duplicates * 1000).checked_div(claims.len()) {
             // Each batch has a weight of one eighth, so one unusual batch moves the rate only a little.
@@ -104,7 +104,7 @@ pub(super) async fn write(
     duplicates: &mut DuplicateRate,
     results: &mut Results,
 ) -> Result<(), PgError> {
-    let (mut claims, mut outcomes) = (Vec::<&Claim>::new(), Vec::<&Finish>::new());
+    let (mut claims, mut outcomes) = (Vec::<&ClaimRequest>::new(), Vec::<&Finish>::new());
     for change in batch {
         match change {
             Change::Claim(claim) => claims.push(claim),
@@ -118,7 +118,7 @@ pub(super) async fn write(
         params
     };
 
-    let (replacing, first_claims): (Vec<&Claim>, Vec<&Claim>) =
+    let (replacing, first_claims): (Vec<&ClaimRequest>, Vec<&ClaimRequest>) =
         claims.iter().partition(|claim| claim.replaces.is_some());
     if !replacing.is_empty() {
         let mut params = new_params();

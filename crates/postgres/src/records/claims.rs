@@ -3,7 +3,7 @@
 //! The statements are conditional writes. If a claim is not granted, a separate statement reads the
 //! existing record, because under READ COMMITTED only a new statement sees the winner's commit.
 
-use oncekey_store::Claim;
+use oncekey_store::ClaimRequest;
 use tokio_postgres::types::Type;
 
 use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_LOCK_TIMEOUT, Statement, is_not_held};
@@ -27,7 +27,7 @@ const CLAIMS: &str = "\
 pub(super) const NEXT_PARAM: usize = 19;
 
 /// Adds the parameters of [`CLAIMS`], in order.
-pub(super) fn add_columns<'a>(params: &mut Params<'a>, claims: &'a [&Claim]) {
+pub(super) fn add_columns<'a>(params: &mut Params<'a>, claims: &'a [&ClaimRequest]) {
     params.column(claims, Type::UUID_ARRAY, |claim| PgId(claim.identity.id()));
     params.column(claims, Type::TEXT_ARRAY, |claim| claim.identity.namespace().as_str());
     params.column(claims, Type::TEXT_ARRAY, |claim| claim.identity.scope().source());
@@ -48,7 +48,7 @@ pub(super) fn add_columns<'a>(params: &mut Params<'a>, claims: &'a [&Claim]) {
 
 /// Adds `$19` to `$22`, which describe the records to replace: their tokens and states, whether they had
 /// expired, and why an earlier attempt's outcome is unknown, if it is.
-pub(super) fn add_expected<'a>(params: &mut Params<'a>, claims: &'a [&Claim]) {
+pub(super) fn add_expected<'a>(params: &mut Params<'a>, claims: &'a [&ClaimRequest]) {
     params.column(claims, Type::BYTEA_ARRAY, |claim| Some(&claim.replaces.as_ref()?.token.as_bytes()[..]));
     params.column(claims, Type::TEXT_ARRAY, |claim| Some(claim.replaces?.state.name()));
     params.column(claims, Type::BOOL_ARRAY, |claim| Some(claim.replaces?.expired));

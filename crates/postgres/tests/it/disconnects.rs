@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::State;
-use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, StoreError, StoreHandle};
+use oncekey_store::{ClaimRequest, ClaimResult, Clock, ManualClock, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples, written};
@@ -66,7 +66,7 @@ impl Harness {
         statement: &'static str,
         at: CutPoint,
         attempt: u32,
-        new_claim: impl Fn() -> Claim,
+        new_claim: impl Fn() -> ClaimRequest,
     ) {
         let own = new_claim();
         self.cut(statement, at, self.store.claim(own.clone())).await;
@@ -79,7 +79,7 @@ impl Harness {
     }
 
     /// Whether the other node sees this claim's token in the record.
-    async fn is_committed(&self, claim: &Claim) -> bool {
+    async fn is_committed(&self, claim: &ClaimRequest) -> bool {
         let found = self.rival.get(claim.identity.id()).await.expect("read succeeds");
         found.is_some_and(|found| found.record.token == claim.token)
     }
@@ -126,7 +126,7 @@ async fn next_sweep_finishes_interrupted_sweep() {
         let overdue = harness.store.grant("overdue").await;
         let expiring = harness.store.grant("expiring").await;
         written(&harness.store.end(&expiring, samples::completed("x")).await);
-        let state = async |claim: &Claim| {
+        let state = async |claim: &ClaimRequest| {
             harness.rival.get(claim.identity.id()).await.expect("read succeeds").map(|found| found.record.state)
         };
 

@@ -7,7 +7,7 @@ use oncekey_core::State;
 use oncekey_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
-    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, StoreError, StoreHandle,
+    ClaimRequest, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, StoreError, StoreHandle,
     WriteResult,
 };
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
@@ -73,7 +73,7 @@ pub(crate) async fn run_blocking(server: &Arc<PostgresServer>, action: fn(&Postg
 }
 
 /// Builds the next attempt on an unexpired record that `previous` left in `state`.
-pub(crate) fn retry_of(previous: &Claim, state: State) -> Claim {
+pub(crate) fn retry_of(previous: &ClaimRequest, state: State) -> ClaimRequest {
     let expected = ExpectedRecord { token: previous.token, state, expired: false };
     samples::retry(&previous.identity, samples::owner(), expected)
 }
@@ -81,14 +81,14 @@ pub(crate) fn retry_of(previous: &Claim, state: State) -> Claim {
 /// Shorthands for common store calls.
 pub(crate) trait StoreExt: Actions {
     /// Claims `key`. Panics unless the claim is granted.
-    async fn grant(&self, key: &str) -> Claim {
+    async fn grant(&self, key: &str) -> ClaimRequest {
         let claim = samples::claim_for(key);
         granted(&self.handle().claim(claim.clone()).await);
         claim
     }
 
     /// Retries a claim with the same token until the result is definite.
-    async fn claim_until_definite(&self, claim: &Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim_until_definite(&self, claim: &ClaimRequest) -> Result<ClaimResult, StoreError> {
         wait_until("a claim result", || async {
             match self.handle().claim(claim.clone()).await {
                 Err(StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)) => None,
@@ -98,11 +98,11 @@ pub(crate) trait StoreExt: Actions {
         .await
     }
 
-    async fn end(&self, claim: &Claim, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn end(&self, claim: &ClaimRequest, outcome: Outcome) -> Result<WriteResult, StoreError> {
         self.handle().finish(claim.identity.id(), claim.token, outcome).await
     }
 
-    async fn snapshot(&self, claim: &Claim) -> RecordSnapshot {
+    async fn snapshot(&self, claim: &ClaimRequest) -> RecordSnapshot {
         self.handle().get(claim.identity.id()).await.expect("read succeeds").expect("record exists")
     }
 }

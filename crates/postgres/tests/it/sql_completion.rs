@@ -10,7 +10,7 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::strip_reserved;
 use oncekey_core::{Event, RecordedResponse, State, claim_header};
-use oncekey_store::{ActionResult, Claim, Outcome, StoreError, StoreHandle, SystemClock};
+use oncekey_store::{ActionResult, ClaimRequest, Outcome, StoreError, StoreHandle, SystemClock};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};
@@ -36,8 +36,8 @@ async fn setup(target: Target) -> (StoreHandle, SqlClient) {
 }
 
 /// Grants a transactional claim. Its owner has no lease, so another claim can replace it at once.
-async fn grant_transactional(store: &StoreHandle, key: &str) -> Claim {
-    let claim = Claim { transactional: true, ..samples::claim_for(key) };
+async fn grant_transactional(store: &StoreHandle, key: &str) -> ClaimRequest {
+    let claim = ClaimRequest { transactional: true, ..samples::claim_for(key) };
     granted(&store.claim(claim.clone()).await);
     claim
 }
@@ -47,7 +47,7 @@ fn policy() -> RecordingPolicy {
 }
 
 /// Returns the claim's header value as an SQL literal.
-fn claim_literal(claim: &Claim) -> String {
+fn claim_literal(claim: &ClaimRequest) -> String {
     format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy(), None).to_str().expect("ASCII"))
 }
 
@@ -58,7 +58,7 @@ async fn call(db: &SqlClient, arguments: &str) -> Result<(), String> {
     result.map_err(|error| error.code().expect("server error").code().to_owned())
 }
 
-async fn complete(db: &SqlClient, claim: &Claim) -> Result<(), String> {
+async fn complete(db: &SqlClient, claim: &ClaimRequest) -> Result<(), String> {
     call(db, &format!(r#"{}, 201, '{{"Content-Type": "text/plain"}}', 'order', true"#, claim_literal(claim))).await
 }
 
@@ -102,7 +102,7 @@ async fn only_a_running_transactional_attempt_can_complete() {
 
     // A retry replaces this attempt.
     let replaced = grant_transactional(&store, "replaced").await;
-    granted(&store.claim(Claim { transactional: true, ..retry_of(&replaced, State::Processing) }).await);
+    granted(&store.claim(ClaimRequest { transactional: true, ..retry_of(&replaced, State::Processing) }).await);
 
     // The last two cases are a claim that is not transactional and a claim that was never granted.
     for claim in [swept, replaced, store.grant("ordinary").await, samples::claim_for("missing")] {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, OperationId};
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{Claim, StoreError, StoreHandle};
+use oncekey_store::{ClaimRequest, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};
@@ -140,7 +140,7 @@ async fn unreplicated_claim_is_not_granted() {
 #[tokio::test]
 async fn unreplicated_commit_of_an_application_is_not_replayed() {
     let harness = Harness::start().await;
-    let claims = [claim_for("ordinary"), Claim { transactional: true, ..claim_for("transactional") }];
+    let claims = [claim_for("ordinary"), ClaimRequest { transactional: true, ..claim_for("transactional") }];
     for claim in &claims {
         granted(&harness.store.claim(claim.clone()).await);
         harness.store.end(claim, samples::completed("x")).await.expect("complete");

@@ -1,7 +1,7 @@
 //! Checks the outcome statements against the core state machine.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_store::{Claim, Outcome, StoreHandle, WriteResult};
+use oncekey_store::{ClaimRequest, Outcome, StoreHandle, WriteResult};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples};
@@ -9,7 +9,7 @@ use oncekey_testkit::store::{granted, samples};
 use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock};
 
 /// Sets the state with raw SQL, independently of the code under test.
-async fn force_state(store: &StoreHandle, database: &str, key: &str, state: State) -> Claim {
+async fn force_state(store: &StoreHandle, database: &str, key: &str, state: State) -> ClaimRequest {
     let claim = store.grant(key).await;
     if state != State::Processing {
         let sql = format!(

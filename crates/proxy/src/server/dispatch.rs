@@ -21,7 +21,7 @@ use oncekey_tower::ResponseBody;
 
 use super::activity::ActivityTracker;
 use super::body::ClientBody;
-use super::handler::{Handler, HandlerSource, RequestErrors};
+use super::handler::{HandlerSource, HttpHandler, RequestErrors};
 use super::progress::{TrackedBody, WriteProgress};
 use super::state::{ConnectionState, UnreadBody};
 use super::validate;
@@ -123,7 +123,7 @@ impl Dispatcher {
 
     async fn call_service(
         &self,
-        handler: &Handler,
+        handler: &HttpHandler,
         mut request: Box<Request<Incoming>>,
         state: &Arc<ConnectionState>,
     ) -> ServiceOutput {

@@ -25,7 +25,7 @@ pub trait HttpService: Send + Sync + 'static {
 
 /// A service and its error responses.
 #[derive(Debug)]
-pub struct Handler<S: ?Sized = dyn HttpService> {
+pub struct HttpHandler<S: ?Sized = dyn HttpService> {
     /// Builds the gateway's own error responses.
     pub errors: ErrorResponses,
     /// Receives valid HTTP requests.
@@ -33,10 +33,10 @@ pub struct Handler<S: ?Sized = dyn HttpService> {
 }
 
 /// Returns the current handler. It hides the service's type, so that the server is compiled only once.
-pub type HandlerSource = Arc<dyn Fn() -> Arc<Handler> + Send + Sync>;
+pub type HandlerSource = Arc<dyn Fn() -> Arc<HttpHandler> + Send + Sync>;
 
 /// A replaceable handler. Clones share the same state.
-pub struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);
+pub struct SharedHandler<S>(Arc<ArcSwap<HttpHandler<S>>>);
 
 impl<S> Clone for SharedHandler<S> {
     fn clone(&self) -> Self {
@@ -46,17 +46,17 @@ impl<S> Clone for SharedHandler<S> {
 
 impl<S> SharedHandler<S> {
     /// Wraps the initial handler.
-    pub fn new(handler: Handler<S>) -> Self {
+    pub fn new(handler: HttpHandler<S>) -> Self {
         Self(Arc::new(ArcSwap::from_pointee(handler)))
     }
 
     /// Replaces the handler for new requests, including those on existing connections.
-    pub fn replace(&self, handler: Handler<S>) {
+    pub fn replace(&self, handler: HttpHandler<S>) {
         self.0.store(Arc::new(handler));
     }
 
     /// Returns the current handler, which a request uses until it completes.
-    pub fn get(&self) -> Arc<Handler<S>> {
+    pub fn get(&self) -> Arc<HttpHandler<S>> {
         self.0.load_full()
     }
 }

@@ -23,7 +23,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tower::{Service, ServiceExt};
 
-use super::{ClientBody, ErrorResponses, Handler, HttpService, ServerOptions, ServiceFuture, SharedHandler, serve};
+use super::{ClientBody, ErrorResponses, HttpHandler, HttpService, ServerOptions, ServiceFuture, SharedHandler, serve};
 use crate::drain::Drain;
 use crate::scripted::{Listener, Message, Peer, spawn_upstream, with_timeout};
 use crate::upstream::{Endpoint, Upstream, UpstreamError, UpstreamOptions};
@@ -70,7 +70,7 @@ impl Gateway {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let errors = ErrorResponses { retry_after: Duration::from_secs(2), ..ErrorResponses::default() };
-        let handler = SharedHandler::new(Handler { service: Tower(service), errors });
+        let handler = SharedHandler::new(HttpHandler { service: Tower(service), errors });
         serve(listener, None, Arc::new(move || handler.get()), &options, &drain);
         Self { address, drain }
     }

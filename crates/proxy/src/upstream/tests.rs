@@ -37,7 +37,7 @@ use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::store::Actions as _;
 use oncekey_tower::RequestBody;
 use oncekey_tower::ResponseBody;
-use oncekey_tower::internal::{Attempt, Call, Engine, Execution, Failure, Handler, Settings};
+use oncekey_tower::internal::{Attempt, AttemptResponse, Call, Engine, Failure, Handler, Settings};
 use tokio::sync::oneshot;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
@@ -231,7 +231,7 @@ impl Handler for AttemptSender {
         unreachable!("there is only one request")
     }
 
-    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<AttemptResponse, Failure>> {
         self.0.send(attempt).unwrap();
         std::future::pending().boxed()
     }

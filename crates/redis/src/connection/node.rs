@@ -1,4 +1,4 @@
-//! Connections to one Redis server (a `Node`), opened lazily and reopened after a failure.
+//! Connections to one Redis server, opened lazily and reopened after a failure.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -110,7 +110,7 @@ impl ConnectOptions {
     }
 }
 
-pub(crate) struct Node {
+pub(crate) struct Server {
     pub(crate) address: Address,
     options: ConnectOptions,
     connections: Vec<Mutex<Option<MultiplexedConnection>>>,
@@ -123,7 +123,7 @@ pub(crate) struct Node {
     replicated_writer: ReplicatedWriter,
 }
 
-impl Node {
+impl Server {
     pub(crate) fn new(address: Address, options: ConnectOptions) -> Arc<Self> {
         let count = options.connections;
         Arc::new(Self {
@@ -255,7 +255,7 @@ impl Node {
     }
 }
 
-impl Master for Node {
+impl Master for Server {
     fn address(&self) -> &Address {
         &self.address
     }

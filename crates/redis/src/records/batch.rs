@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinSet, yield_now};
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 
 /// A batch is full at this many operations or bytes, which limits how long it blocks the server.
@@ -26,7 +26,7 @@ const MAX_IN_FLIGHT: usize = 256;
 const QUEUE_CAPACITY: usize = 4096;
 
 /// Starts the call for a batch in the given bucket.
-type NewCall = fn(&RedisClient, u8) -> Call;
+type NewCall = fn(&RedisClient, u8) -> RoutedCommand;
 
 struct Operation {
     arguments: [Vec<u8>; 2],
@@ -90,7 +90,7 @@ async fn next_batch(operations: &mut mpsc::Receiver<Operation>) -> Option<Vec<Op
     Some(batch)
 }
 
-async fn send(client: &RedisClient, mut call: Call, batch: Vec<Operation>) {
+async fn send(client: &RedisClient, mut call: RoutedCommand, batch: Vec<Operation>) {
     let mut replies = Vec::with_capacity(batch.len());
     for Operation { arguments: [first, second], reply } in batch {
         call = call.arg(first).arg(second);

@@ -5,7 +5,7 @@
 
 use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{Claim, ClaimResult, StoreError};
+use oncekey_store::{ClaimRequest, ClaimResult, StoreError};
 
 use crate::connection::RedisClient;
 use crate::connection::value::Value;
@@ -16,7 +16,11 @@ use crate::records::{self, Reading};
 use crate::schema::record;
 
 /// See [`oncekey_store::Store::claim`].
-pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim) -> Result<ClaimResult, StoreError> {
+pub(crate) async fn claim(
+    client: &RedisClient,
+    batcher: &Batcher,
+    claim: &ClaimRequest,
+) -> Result<ClaimResult, StoreError> {
     let id = claim.identity.id();
     // The script replaces this placeholder with its own time.
     let ClaimChange::Put(record) = change::on_claim(None, claim, Timestamp::from_micros(0)) else {
@@ -50,7 +54,7 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
 ///
 /// Only `scripts/claim.lua` may insert a record. A claim can reach Redis after its owner has given up on it. The
 /// owner recognizes such a record by its creation time, which must be the time of arrival (protocol rule D2).
-async fn apply(client: &RedisClient, reading: Reading, claim: &Claim) -> Result<Option<ClaimResult>, Error> {
+async fn apply(client: &RedisClient, reading: Reading, claim: &ClaimRequest) -> Result<Option<ClaimResult>, Error> {
     let header = reading.found.as_ref().and_then(|found| found.value.header().ok());
     let is_written = header.is_some_and(|header| header.token == claim.token);
     let result = update(client, reading, |reading| plan(client, reading, claim)).await;
@@ -59,7 +63,11 @@ async fn apply(client: &RedisClient, reading: Reading, claim: &Claim) -> Result<
 }
 
 /// Decides how a claim changes the record. The plan's result is as described for [`apply`].
-fn plan<'a>(client: &RedisClient, reading: &Reading, claim: &'a Claim) -> Result<Plan<'a, Option<ClaimResult>>, Error> {
+fn plan<'a>(
+    client: &RedisClient,
+    reading: &Reading,
+    claim: &'a ClaimRequest,
+) -> Result<Plan<'a, Option<ClaimResult>>, Error> {
     let now = reading.now;
     let granted = |attempt| Some(ClaimResult::Granted { attempt, now });
     let Some(found) = &reading.found else { return Ok(Plan::Return(None)) };

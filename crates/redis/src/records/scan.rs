@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
 
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 
 /// The maximum number of keys that one step should examine.
@@ -98,7 +98,7 @@ impl Scan {
         let Some(bucket) = self.servers.masters.get(self.master) else { return Ok(Vec::new()) };
         let mut command = redis::cmd("SCAN");
         command.arg(self.position).arg("MATCH").arg(pattern).arg("COUNT").arg(count);
-        let [position, keys] = client.run(Call::plain(*bucket, command)).await?.into_array()?;
+        let [position, keys] = client.run(RoutedCommand::plain(*bucket, command)).await?.into_array()?;
         self.position = position.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
         // SCAN returns the cursor 0 when it has finished this master.
         if self.position == 0 {
@@ -155,7 +155,7 @@ async fn stable_master(client: &RedisClient, bucket: u8) -> Result<String, Error
     command.arg(&client.keys().for_script(bucket)[..]);
     let deadline = Instant::now() + client.options().timeout;
     while Instant::now() < deadline {
-        client.run(Call::plain(bucket, command.clone())).await?;
+        client.run(RoutedCommand::plain(bucket, command.clone())).await?;
         // SCAN is never redirected, so check that it would reach the right server. After a migration,
         // the cluster can report the previous master for a moment.
         let master = client.node(bucket).await?;
@@ -169,7 +169,7 @@ async fn stable_master(client: &RedisClient, bucket: u8) -> Result<String, Error
 
 /// Returns the ID of a master's process, or `None` if the server does not reveal it.
 async fn run_id(client: &RedisClient, bucket: u8) -> Result<Option<String>, Error> {
-    match client.run(Call::plain(bucket, redis::cmd("INFO")).arg("server")).await {
+    match client.run(RoutedCommand::plain(bucket, redis::cmd("INFO")).arg("server")).await {
         Ok(info) => {
             let info = info.bytes()?;
             Ok(String::from_utf8_lossy(&info).lines().find(|line| line.starts_with("run_id:")).map(str::to_owned))

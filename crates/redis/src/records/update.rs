@@ -11,7 +11,7 @@ use oncekey_store::{AuditEntry, Expected, FullRecord, Update};
 
 use crate::audit_log;
 use crate::connection::value::Value;
-use crate::connection::{Call, RedisClient};
+use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;
 use crate::records::{self, Reading, StoredRecord};
 use crate::schema::record;
@@ -128,7 +128,7 @@ pub(crate) async fn apply(client: &RedisClient, Update { id, expected, put, audi
 }
 
 /// Builds the call to `scripts/update.lua`.
-fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Call {
+fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> RoutedCommand {
     let Write { purpose, record, response, audit, now } = write;
     let found = reading.found.as_ref();
     let mut value = record.as_deref().map(record::encode).unwrap_or_default();
@@ -161,5 +161,5 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         .arg(audit.map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
         .arg(time_arg(audit.map(|entry| entry.at)));
     let wait_for_replicas = matches!(purpose, Purpose::Claim | Purpose::Rewrite | Purpose::Import);
-    Call { wait_for_replicas, at_most_once, ..call }
+    RoutedCommand { wait_for_replicas, at_most_once, ..call }
 }

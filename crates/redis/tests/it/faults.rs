@@ -9,7 +9,7 @@ use std::time::Duration;
 use oncekey_core::{State, Timestamp};
 use oncekey_redis::{RedisStore, preflight};
 use oncekey_store::{
-    ActionResult, Claim, ClaimResult, Clock as _, Filter, ManualClock, StoreError, StoreHandle, SweepStats,
+    ActionResult, ClaimRequest, ClaimResult, Clock as _, Filter, ManualClock, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::store::{Actions as _, existing_record, granted, samples, written};
@@ -27,7 +27,7 @@ fn call_count(server: &RedisServer, command: &str) -> u32 {
 }
 
 /// Sends a claim again after each lost reply, as the engine does.
-async fn claim_until_acknowledged(store: &StoreHandle, claim: &Claim) -> Result<ClaimResult, StoreError> {
+async fn claim_until_acknowledged(store: &StoreHandle, claim: &ClaimRequest) -> Result<ClaimResult, StoreError> {
     wait_until("a reply to the claim", || async move {
         Some(store.claim(claim.clone()).await)
             .filter(|result| !matches!(result, Err(StoreError::MayHaveBeenApplied(_))))

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use oncekey_core::record::Lifetimes;
 use oncekey_redis::{MigrationReport, RedisStore, migrate};
-use oncekey_store::{ActionResult, Claim, Clock as _, ManualClock, StoreError, SystemClock, WriteResult};
+use oncekey_store::{ActionResult, ClaimRequest, Clock as _, ManualClock, StoreError, SystemClock, WriteResult};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{Actions as _, LEASE, START, existing_record, granted, samples, written};
 use oncekey_testkit::{RedisServer, TEST_TIMEOUT, wait_until};
@@ -52,7 +52,7 @@ async fn deadlines_and_expiries_are_exact() {
         let owner = samples::owner();
         let identity = samples::identity("acc-1", "k");
         let lifetimes = Lifetimes { run: micros(span), ttl: micros(span + 1), unknown_ttl: micros(1) };
-        let claim = Claim { lifetimes, ..samples::claim(&identity, owner) };
+        let claim = ClaimRequest { lifetimes, ..samples::claim(&identity, owner) };
         granted(&store.claim(claim.clone()).await);
         written(&store.finish(identity.id(), claim.token, samples::completed("x")).await);
         let record = store.get(identity.id()).await.expect("read").expect("record exists").record;

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncekey_core::record::Lifetimes;
-use oncekey_store::{Claim, Clock as _, ManualClock, Outcome, StoreHandle, SystemClock};
+use oncekey_store::{ClaimRequest, Clock as _, ManualClock, Outcome, StoreHandle, SystemClock};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{Actions as _, START, granted, insert_completed, samples, written};
 use oncekey_testkit::wait_until;
 
 use crate::fixture::{key_command, open, options, server};
 
-async fn insert(store: &StoreHandle, key: &str, ttl: Duration, outcome: Outcome) -> Claim {
-    let claim = Claim { lifetimes: Lifetimes { ttl, ..samples::LIFETIMES }, ..samples::claim_for(key) };
+async fn insert(store: &StoreHandle, key: &str, ttl: Duration, outcome: Outcome) -> ClaimRequest {
+    let claim = ClaimRequest { lifetimes: Lifetimes { ttl, ..samples::LIFETIMES }, ..samples::claim_for(key) };
     granted(&store.claim(claim.clone()).await);
     written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     claim

@@ -2,7 +2,7 @@
 
 use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{Claim, ClaimResult};
+use oncekey_store::{ClaimRequest, ClaimResult};
 use rusqlite::Connection;
 
 use crate::error::Error;
@@ -10,7 +10,7 @@ use crate::row;
 
 /// See [`oncekey_store::Store::claim`]. An existing record includes its response only if the body is at
 /// most 16 KiB, so that large reads do not block the writer.
-pub(crate) fn claim(connection: &Connection, claim: &Claim, now: Timestamp) -> Result<ClaimResult, Error> {
+pub(crate) fn claim(connection: &Connection, claim: &ClaimRequest, now: Timestamp) -> Result<ClaimResult, Error> {
     const SMALL_RESPONSE: &str = "SELECT head, body FROM responses WHERE seq = ?1 AND ifnull(length(body), 0) <= 16384";
     let id = claim.identity.id();
     let stored = row::find(connection, id, now)?;

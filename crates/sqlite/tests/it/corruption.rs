@@ -4,13 +4,13 @@
 //! version. Editing the key, scope or namespace corrupts a record because they no longer hash to its
 //! ID.
 
-use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, StoreError};
+use oncekey_store::{ActionResult, AdminAction, AuditFilter, ClaimRequest, Filter, Resolution, StoreError};
 use oncekey_testkit::store::{Actions as _, granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock, new_store};
 
 /// Creates a database with one completed record, then runs `sql` on it.
-async fn corrupted_database(sql: &str) -> (TestDatabase, Claim) {
+async fn corrupted_database(sql: &str) -> (TestDatabase, ClaimRequest) {
     let (database, store) = new_store();
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);

@@ -15,7 +15,7 @@ use super::envelope::{AssociatedData, DecryptError};
 use super::keys::Keys;
 use crate::error::StoreError;
 use crate::handle::{Cipher, StoreHandle};
-use crate::record::{Claim, RecordSnapshot};
+use crate::record::{ClaimRequest, RecordSnapshot};
 
 /// The size of the length that precedes the head in the plaintext of a response.
 const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
@@ -50,7 +50,7 @@ struct RecordCipher {
 impl Cipher for RecordCipher {
     /// The plaintext of a fingerprint is its digest and its recipe, which lists the settings used to
     /// compute it.
-    fn encrypt_claim(&self, claim: &mut Claim) -> Result<(), StoreError> {
+    fn encrypt_claim(&self, claim: &mut ClaimRequest) -> Result<(), StoreError> {
         let id = claim.identity.id();
         let plaintext = [&claim.fingerprint.digest()[..], claim.fingerprint.recipe().to_string().as_bytes()].concat();
         claim.fingerprint = Fingerprint::encrypted(&self.keys.encrypt(&fingerprint_aad(id), &plaintext)?);

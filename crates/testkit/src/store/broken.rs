@@ -10,8 +10,8 @@ use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{OperationId, OwnerId, RecordedResponse, Timestamp, Token};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
-    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome,
+    Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 
 use crate::store::samples;
@@ -79,7 +79,7 @@ impl Store for BrokenStore {
         self.inner.info()
     }
 
-    async fn claim(&self, mut claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, mut claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         if self.has(Defect::FoldsCase) {
             let folded = claim.identity.key().as_str().to_ascii_lowercase();
             claim.identity = samples::with_key(&claim.identity, &folded);

@@ -11,8 +11,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
-    RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome,
+    Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
 };
 use parking_lot::Mutex;
 
@@ -74,7 +74,7 @@ struct MethodState {
 pub struct FaultyStore {
     inner: Arc<dyn Store>,
     methods: Mutex<HashMap<Op, MethodState>>,
-    last_claim: Mutex<Option<Claim>>,
+    last_claim: Mutex<Option<ClaimRequest>>,
 }
 
 impl FaultyStore {
@@ -123,7 +123,7 @@ impl FaultyStore {
     }
 
     /// Returns the argument of the latest `claim` call, so that a test can deliver it late or twice.
-    pub fn last_claim(&self) -> Option<Claim> {
+    pub fn last_claim(&self) -> Option<ClaimRequest> {
         self.last_claim.lock().clone()
     }
 
@@ -169,7 +169,7 @@ impl Store for FaultyStore {
         self.inner.info()
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         *self.last_claim.lock() = Some(claim.clone());
         self.intercept(Op::Claim, self.inner.claim(claim)).await
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Identity, Namespace, OperationId, OwnerId, Timestamp};
-use oncekey_store::{Claim, Clock, ManualClock, Outcome, RecordSnapshot, StoreHandle};
+use oncekey_store::{ClaimRequest, Clock, ManualClock, Outcome, RecordSnapshot, StoreHandle};
 
 use crate::store::{granted, samples, written};
 
@@ -86,21 +86,21 @@ impl Fixture {
     }
 
     /// Claims a key for a new owner and asserts that the claim is granted.
-    pub async fn claimed(&self, scope: &str, key: &str) -> Claim {
+    pub async fn claimed(&self, scope: &str, key: &str) -> ClaimRequest {
         let claim = samples::claim(&samples::identity(scope, key), self.owner().await);
         assert_eq!(granted(&self.store.claim(claim.clone()).await), 1, "a first claim is the first attempt");
         claim
     }
 
     /// Like [`claimed`](Self::claimed), and then records `outcome`.
-    pub async fn finished(&self, scope: &str, key: &str, outcome: Outcome) -> Claim {
+    pub async fn finished(&self, scope: &str, key: &str, outcome: Outcome) -> ClaimRequest {
         let claim = self.claimed(scope, key).await;
         self.finish(&claim, outcome).await;
         claim
     }
 
     /// Records an outcome, asserts that it is written, and returns the record's expiry time.
-    pub async fn finish(&self, claim: &Claim, outcome: Outcome) -> Timestamp {
+    pub async fn finish(&self, claim: &ClaimRequest, outcome: Outcome) -> Timestamp {
         written(&self.store.finish(claim.identity.id(), claim.token, outcome).await)
     }
 

@@ -11,7 +11,7 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{
     Cause, Event, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, RecordedResponse, Scope, Token,
 };
-use oncekey_store::{AdminAction, AdminCommand, Claim, ExpectedRecord, Operator, Outcome};
+use oncekey_store::{AdminAction, AdminCommand, ClaimRequest, ExpectedRecord, Operator, Outcome};
 
 /// The lifetimes used by [`claim`]. `run` is a ten-minute upstream timeout plus a 30-second lease.
 pub const LIFETIMES: Lifetimes = Lifetimes {
@@ -63,9 +63,9 @@ pub fn with_scope(identity: &Identity, source: &str, scope: &str) -> Identity {
 }
 
 /// A claim for `POST /orders` with a unique token and a fixed fingerprint.
-pub fn claim(identity: &Identity, owner: OwnerId) -> Claim {
+pub fn claim(identity: &Identity, owner: OwnerId) -> ClaimRequest {
     let recipe: Recipe = "v3 headers=x-tenant".parse().expect("recipe should be valid");
-    Claim {
+    ClaimRequest {
         identity: identity.clone(),
         token: token(),
         owner,
@@ -84,8 +84,8 @@ pub fn other_fingerprint() -> Fingerprint {
 }
 
 /// A claim that replaces the expected record.
-pub fn retry(identity: &Identity, owner: OwnerId, replaces: ExpectedRecord) -> Claim {
-    Claim { replaces: Some(replaces), ..claim(identity, owner) }
+pub fn retry(identity: &Identity, owner: OwnerId, replaces: ExpectedRecord) -> ClaimRequest {
+    ClaimRequest { replaces: Some(replaces), ..claim(identity, owner) }
 }
 
 /// A 201 with a text body.
@@ -140,6 +140,6 @@ pub fn command(action: AdminAction) -> AdminCommand {
 }
 
 /// A first claim on `key` in the scope `acc-1`, by a new owner without a lease.
-pub fn claim_for(key: &str) -> Claim {
+pub fn claim_for(key: &str) -> ClaimRequest {
     claim(&identity("acc-1", key), owner())
 }

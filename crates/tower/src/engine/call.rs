@@ -73,14 +73,14 @@ pub trait Handler: Send + Sync {
     }
 
     /// Executes the request under a claim.
-    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>>;
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<AttemptResponse, Failure>>;
 
     /// Sends the request without a claim, because the store is unavailable and the route fails open.
     fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>>;
 }
 
 /// The response to an attempt.
-pub struct Execution {
+pub struct AttemptResponse {
     /// The response for the call that executed. Boxed because it passes through many futures.
     pub original: Box<Response<ResponseBody>>,
     /// The response to record, and what it says about the operation.

@@ -17,13 +17,13 @@ use http::Response;
 use oncekey_core::policy::Policy;
 use oncekey_core::redirect::moves_request;
 use oncekey_core::{Cause, Event, OperationId, State};
-use oncekey_store::{Claim, Outcome, RecordSnapshot, StoreError, WriteResult, fault};
+use oncekey_store::{ClaimRequest, Outcome, RecordSnapshot, StoreError, WriteResult, fault};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::attempt::{Attempt, NotExecuted};
-use super::call::{Answer, Call, CallResult, Classified, Execution, Failure};
+use super::call::{Answer, AttemptResponse, Call, CallResult, Classified, Failure};
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
 use super::lock::LockWait;
@@ -203,7 +203,7 @@ impl<'a> Leader<'a> {
     async fn claim(&mut self, call: &Call, replaces: Option<Reclaim>) -> Result<Claimed<'a>, Replies> {
         let node = self.node;
         let cause = replaces.and_then(|reclaim| reclaim.cause);
-        let claim = Box::new(Claim {
+        let claim = Box::new(ClaimRequest {
             identity: call.identity.clone(),
             token: random::token(),
             owner: node.lease.owner,
@@ -423,7 +423,7 @@ impl<'a> Leader<'a> {
         };
         drop(timer);
         let (mut result, stream) = match execution {
-            Ok(Execution { original, classified, stream }) => {
+            Ok(AttemptResponse { original, classified, stream }) => {
                 self.original = Some(original);
                 (Ok(classified), stream)
             }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Event, OperationId, Timestamp, Token};
-use oncekey_store::{Claim, ClaimResult, Outcome, RecordSnapshot, StoreError, StoreHandle, WriteResult};
+use oncekey_store::{ClaimRequest, ClaimResult, Outcome, RecordSnapshot, StoreError, StoreHandle, WriteResult};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::TaskTracker;
@@ -76,7 +76,7 @@ impl Writer {
     ///
     /// If an acknowledgement is lost, the claim is sent again with the same token, so the store
     /// recognizes it if the first write succeeded.
-    pub(super) async fn claim(&self, claim: Box<Claim>, cleanup: Event) -> Result<Claimed<'_>, ClaimError> {
+    pub(super) async fn claim(&self, claim: Box<ClaimRequest>, cleanup: Event) -> Result<Claimed<'_>, ClaimError> {
         let (id, token) = (claim.identity.id(), claim.token);
         let deadline = Instant::now() + self.store_timeout;
         let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup: Some(cleanup), may_arrive_late: false };
@@ -84,7 +84,7 @@ impl Writer {
         let mut is_ambiguous = false;
         let error = loop {
             // The future owns its arguments, so that it can finish in the background after a timeout.
-            let (store, copy) = (self.store.clone(), Claim::clone(&claim));
+            let (store, copy) = (self.store.clone(), ClaimRequest::clone(&claim));
             let mut pending = Box::pin(async move { store.claim(copy).await });
             let Ok(result) = with_deadline(deadline, &mut pending).await else {
                 tracing::warn!(operation = %id, "claim exceeded store_timeout and was abandoned");

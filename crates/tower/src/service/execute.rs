@@ -27,7 +27,7 @@ use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, is_event_stream, trailers};
-use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use crate::engine::{Attempt, AttemptResponse, Classified, Failure, Handler, NotExecuted};
 use crate::future::{pin_in_place, with_deadline};
 use crate::request::redirect::{self, SentRequest};
 use crate::request::{BufferedRequest, jsonrpc};
@@ -64,7 +64,7 @@ impl<S: InnerService> Handler for Executor<S> {
         redirect::follows(&self.request, &self.route, redirects)
     }
 
-    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<AttemptResponse, Failure>> {
         pin_in_place(|| async move {
             let deadline = Instant::now() + self.route.policy.timing.upstream_timeout;
             // The handler may keep the request's bytes, so they stay charged until it has responded.
@@ -207,7 +207,7 @@ impl ResponseHead {
     }
 
     /// Buffers the body. If it exceeds `max_response_size` or the memory budget, the rest is streamed.
-    async fn buffer(self, mut body: impl InnerBody + Unpin, deadline: Instant) -> Result<Execution, Failure> {
+    async fn buffer(self, mut body: impl InnerBody + Unpin, deadline: Instant) -> Result<AttemptResponse, Failure> {
         let max = self.recording().max_response_size;
         let exact = body.size_hint().exact();
         let mut permit = None;
@@ -290,12 +290,12 @@ impl ResponseHead {
         })
     }
 
-    fn into_buffered(mut self, bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit>) -> Execution {
+    fn into_buffered(mut self, bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit>) -> AttemptResponse {
         // The server sets it again. Removal moves the last header, so it must precede the copy for the record.
         self.head.headers.remove(CONTENT_LENGTH);
         let classified = self.classified(Some((bytes.clone(), &trailers)));
         let body = ResponseBody::budgeted(bytes, permit).with_trailers(trailers);
-        Execution { original: Box::new(original_response(self.head, body)), classified, stream: None }
+        AttemptResponse { original: Box::new(original_response(self.head, body)), classified, stream: None }
     }
 
     /// Returns the result of a response whose body failed after `prefix`.
@@ -304,7 +304,7 @@ impl ResponseHead {
         prefix: BufferedPrefix,
         error: BodyError,
         deadline: Instant,
-    ) -> Result<Execution, Failure> {
+    ) -> Result<AttemptResponse, Failure> {
         if self.has_declared_outcome() {
             // `Oncekey-Outcome` has already said what happened, so the outcome is not unknown. The client
             // gets the bytes that arrived, followed by the error.
@@ -322,7 +322,7 @@ impl ResponseHead {
     }
 
     /// Streams the response, and records its body if it ends within `max_response_size`.
-    fn into_captured_stream(self, body: impl InnerBody, deadline: Instant) -> Execution {
+    fn into_captured_stream(self, body: impl InnerBody, deadline: Instant) -> AttemptResponse {
         let max = self.recording().max_response_size;
         if body.size_hint().lower() > max {
             return self.into_stream(BufferedPrefix::default(), body, deadline);
@@ -342,14 +342,14 @@ impl ResponseHead {
             (classified.response, classified.class)
         };
         let (body, stream) = stream_and_capture(body, limits, deadline, decides_outcome, to_record);
-        Execution { original: Box::new(original_response(head, body)), classified, stream: Some(stream) }
+        AttemptResponse { original: Box::new(original_response(head, body)), classified, stream: Some(stream) }
     }
 
     /// Streams the response and records it without its body.
-    fn into_stream(self, prefix: BufferedPrefix, body: impl InnerBody, deadline: Instant) -> Execution {
+    fn into_stream(self, prefix: BufferedPrefix, body: impl InnerBody, deadline: Instant) -> AttemptResponse {
         let classified = self.classified(None);
         let (body, stream) = stream(prefix, trailers::filter_body(body, self.route.key_header.clone()), deadline);
-        Execution { original: Box::new(original_response(self.head, body)), classified, stream: Some(stream) }
+        AttemptResponse { original: Box::new(original_response(self.head, body)), classified, stream: Some(stream) }
     }
 }
 

@@ -4,7 +4,7 @@ use futures_util::future::join_all;
 
 use super::{Outcome, unexpected};
 use crate::client::Exchange;
-use crate::evidence::{Execution, Observation};
+use crate::evidence::{ExecutionMatch, Observation};
 use crate::report::Verdict;
 use crate::session::Session;
 use crate::template::Request;
@@ -98,7 +98,7 @@ fn compare(session: &Session<'_>, results: &mut [Observation]) -> Result<(), Ver
     results.sort_by_key(|result| evidence.is_marked(result));
     let Some((original, others)) = results.split_first() else { return Ok(()) };
     let find = |execution| others.iter().find(|other| evidence.compare(original, other) == execution);
-    if find(Execution::Different).is_some() {
+    if find(ExecutionMatch::Different).is_some() {
         // Some servers pass the original response to waiting duplicates without marking it.
         if evidence.identifiers.is_empty() {
             return Err(Verdict::inconclusive(
@@ -116,5 +116,5 @@ fn compare(session: &Session<'_>, results: &mut [Observation]) -> Result<(), Ver
              Make duplicates wait, or respond with 409.",
         ));
     }
-    find(Execution::Unknown).map_or(Ok(()), |other| Err(unexpected("A concurrent duplicate", &other.response)))
+    find(ExecutionMatch::Unknown).map_or(Ok(()), |other| Err(unexpected("A concurrent duplicate", &other.response)))
 }

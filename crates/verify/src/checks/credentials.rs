@@ -3,7 +3,7 @@
 use http::HeaderName;
 
 use super::{Outcome, list_names, unexpected};
-use crate::evidence::Execution;
+use crate::evidence::ExecutionMatch;
 use crate::report::Verdict;
 use crate::session::Session;
 use crate::template::{Request, identifying_headers, is_secret};
@@ -36,9 +36,9 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
             return Err(unexpected(&subject, response));
         }
         outcome = match session.evidence.compare(&original, &anonymous) {
-            Execution::Different => Ok(format!("{subject} did not get the stored response.")),
-            Execution::Unknown => return Err(unexpected(&subject, response)),
-            Execution::Same => {
+            ExecutionMatch::Different => Ok(format!("{subject} did not get the stored response.")),
+            ExecutionMatch::Unknown => return Err(unexpected(&subject, response)),
+            ExecutionMatch::Same => {
                 // The removed headers are credentials only if a new operation requires them.
                 let control = session.send(&without(&names, template.request())).await?.response;
                 if Session::is_refusal(&control) {

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use oncekey_core::problem::Code;
 
 use super::{Outcome, unexpected};
-use crate::evidence::Execution;
+use crate::evidence::ExecutionMatch;
 use crate::fields::{self, Field, quote};
 use crate::report::Verdict;
 use crate::session::Session;
@@ -30,16 +30,16 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     if session.is_result(response) {
         let (effect, risk) = match session.evidence.compare(&original, &reused) {
             // A server may rightly ignore a member that it does not know.
-            Execution::Same | Execution::Unknown if !has_changed_value => return Err(no_safe_value()),
-            Execution::Same => (
+            ExecutionMatch::Same | ExecutionMatch::Unknown if !has_changed_value => return Err(no_safe_value()),
+            ExecutionMatch::Same => (
                 "got the first request's response",
                 "A client that reuses a key by mistake is told that its second operation succeeded, although it \
                  never ran.",
             ),
-            Execution::Different => {
+            ExecutionMatch::Different => {
                 ("was executed", "A retry that differs slightly from the original request repeats the operation.")
             }
-            Execution::Unknown => {
+            ExecutionMatch::Unknown => {
                 ("was accepted", "A changed request is either lost or executed as a duplicate, without any error.")
             }
         };

@@ -1,7 +1,7 @@
 //! Checks that another spelling of the path cannot execute an operation again.
 
 use super::{Outcome, unexpected};
-use crate::evidence::Execution;
+use crate::evidence::ExecutionMatch;
 use crate::report::Verdict;
 use crate::session::Session;
 use crate::template::Request;
@@ -21,8 +21,8 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
             }
         };
         match session.is_result(&retry.response).then(|| session.evidence.compare(&original, &retry)) {
-            Some(Execution::Same) => {}
-            Some(Execution::Different) => executed.push(path.as_str()),
+            Some(ExecutionMatch::Same) => {}
+            Some(ExecutionMatch::Different) => executed.push(path.as_str()),
             _ => doubt = Some(unexpected(&format!("A retry to {path}"), &retry.response)),
         }
     }

@@ -1,7 +1,7 @@
 //! Checks that two callers can use the same key without affecting each other.
 
 use super::{Outcome, list_names, unexpected};
-use crate::evidence::Execution;
+use crate::evidence::ExecutionMatch;
 use crate::report::Verdict;
 use crate::session::Session;
 use crate::template::{Request, Template};
@@ -32,27 +32,29 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
         return Err(unexpected(&subject, response));
     }
     match session.evidence.compare(&original, &other) {
-        Execution::Unknown => return Err(unexpected(&subject, response)),
-        Execution::Same if !session.evidence.is_marked(&other) && original.differences(&other).next().is_some() => {
+        ExecutionMatch::Unknown => return Err(unexpected(&subject, response)),
+        ExecutionMatch::Same
+            if !session.evidence.is_marked(&other) && original.differences(&other).next().is_some() =>
+        {
             return Err(Verdict::inconclusive(
                 format!("{subject} used the same key and got the same ID in an otherwise different response."),
                 "The ID may be derived from the key or numbered per caller. Check that both operations exist.",
             ));
         }
-        Execution::Same if session.evidence.is_marked(&other) || confirm_leak(session).await? => {
+        ExecutionMatch::Same if session.evidence.is_marked(&other) || confirm_leak(session).await? => {
             return Err(shared_keys(
                 template,
                 format!("{subject} used the same key and got the first caller's response."),
                 "A caller who guesses or reuses a key reads another caller's data, and its own operation never runs.",
             ));
         }
-        Execution::Same | Execution::Different => {}
+        ExecutionMatch::Same | ExecutionMatch::Different => {}
     }
     let retry = session.retry(&request).await?;
     if !session.is_result(&retry.response) {
         return Err(unexpected("The first caller's retry", &retry.response));
     }
-    if session.evidence.compare(&original, &retry) == Execution::Different {
+    if session.evidence.compare(&original, &retry) == ExecutionMatch::Different {
         let detail = format!("{subject} used the same key, and the first caller's retry then got a different result.");
         return Err(shared_keys(template, detail, "One caller can replace the stored response of another."));
     }
@@ -66,9 +68,9 @@ async fn confirm_leak(session: &mut Session<'_>) -> Result<bool, Verdict> {
     for (request, original) in operations.iter().rev() {
         let other = session.send(&as_second_caller(session.template, request)).await?;
         match session.evidence.compare(original, &other) {
-            Execution::Same => {}
-            Execution::Different => return Ok(false),
-            Execution::Unknown => return Err(unexpected("The second caller", &other.response)),
+            ExecutionMatch::Same => {}
+            ExecutionMatch::Different => return Ok(false),
+            ExecutionMatch::Unknown => return Err(unexpected("The second caller", &other.response)),
         }
     }
     Ok(true)

@@ -1,7 +1,7 @@
 -- Claims (protocol rules Q2 and Q3).
 --
--- A claim without a lease lives in one transaction, together with the application's writes. A claim
--- with a lease is committed first, and is finished later by whoever has its token. Every transaction
+-- An in-transaction claim lives in one transaction, together with the application's writes. A leased
+-- claim is committed first, and is finished later by whoever has its token. Every transaction
 -- that makes a claim holds an advisory lock on the operation, so that others notice it without waiting.
 
 -- Returns whether `_abandon` has been called for a claim. The caller holds the operation's advisory lock.
@@ -26,7 +26,7 @@ $$;
 -- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
 -- false instead of waiting if another transaction is using the record, or has changed it.
 --
--- No other transaction ever sees a claim without a lease. So its row gets the state and the expiry that it
+-- No other transaction ever sees an in-transaction claim. So its row gets the state and the expiry that it
 -- will have when it commits, and adding the response changes no index.
 CREATE FUNCTION oncekey._insert_claim(
     id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text,
@@ -264,7 +264,7 @@ BEGIN
 END
 $$;
 
--- Undoes a claim with a lease under which nothing has run, such as one whose commit was never acknowledged.
+-- Undoes a leased claim under which nothing has run, such as one whose commit was never acknowledged.
 -- Returns false if a transaction may still commit that claim, so that the call must be repeated.
 CREATE FUNCTION oncekey._abandon(operation_id uuid, token uuid) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
@@ -297,7 +297,7 @@ BEGIN
 END
 $$;
 
--- Keeps a transaction from committing a claim without a lease that it has neither completed nor released.
+-- Keeps a transaction from committing an in-transaction claim that it has neither completed nor released.
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN

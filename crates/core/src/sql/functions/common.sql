@@ -68,7 +68,7 @@ CREATE FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamptz) RETUR
     SELECT CASE WHEN k.state = 'processing' AND k.deadline <= at THEN 'owner lost' ELSE coalesce(k.cause, 'unspecified') END
 $$;
 
--- Returns whether a record has a claim with a lease that still lasts at the time `at`.
+-- Returns whether a record has a leased claim that still lasts at the time `at`.
 CREATE FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean LANGUAGE sql STABLE AS $$
     SELECT k.state = 'processing' AND NOT k.transactional AND k.deadline > at
 $$;

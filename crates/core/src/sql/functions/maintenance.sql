@@ -45,7 +45,7 @@ BEGIN
     FROM pg_locks
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
-    -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
+    -- Leased claims are in the table. One whose lease has passed is unknown, even before a sweep.
     SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds

@@ -23,13 +23,13 @@ BEGIN
 END
 $$;
 
--- Returns the token in a claim with a lease, or null for another kind of claim.
+-- Returns the token in a leased claim, or null for another kind of claim.
 CREATE FUNCTION oncekey._claimed_token(claim text) RETURNS uuid LANGUAGE sql IMMUTABLE AS $$
     SELECT CASE WHEN claim ^@ 'lease:' THEN right(claim, 36)::uuid END
 $$;
 
--- Records a response whose headers the caller has already chosen and encoded. `token` is null for a claim
--- without a lease. A null body is recorded as not stored. Returns false if the claim is no longer current.
+-- Records a response whose headers the caller has already chosen and encoded. `token` is null for an
+-- in-transaction claim. A null body is recorded as not stored. Returns false if the claim is no longer current.
 CREATE FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -56,7 +56,7 @@ BEGIN
             response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
         WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
     ELSE
-        -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
+        -- A leased claim can be completed late, as long as it has not been replaced, because that tells
         -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'completed', cause = NULL,
@@ -165,7 +165,7 @@ END
 $$;
 
 -- Ends a claim with any outcome: `completed`, `failed`, `unknown` or `released`. Returns false if the claim
--- is no longer current. With a lease, the call can be repeated if its commit was not acknowledged. It
+-- is no longer current. For a leased claim, the call can be repeated if its commit was not acknowledged. It
 -- then returns true, except for `released`, which leaves no record to recognize.
 CREATE FUNCTION oncekey.finish(
     claim text, outcome text, status integer DEFAULT NULL, headers jsonb DEFAULT '{}', body bytea DEFAULT NULL,

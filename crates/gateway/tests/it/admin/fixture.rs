@@ -17,8 +17,8 @@ use oncekey_core::{
     Cause, Event, Fingerprint, GuaranteeLevel, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token,
 };
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
-use oncekey_gateway::admin::{Access, AdminOptions, Monitor, Node, Readiness, router};
-use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
+use oncekey_gateway::admin::{Access, AdminOptions, Monitor, NodeHandle, Readiness, router};
+use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
 use oncekey_testkit::store::FaultyStore;
 use oncekey_testkit::store::samples::identity;
 use parking_lot::Mutex;
@@ -77,7 +77,7 @@ struct TestNode {
     trusts_clock: Arc<AtomicBool>,
 }
 
-impl Node for TestNode {
+impl NodeHandle for TestNode {
     fn invalidate(&self, id: OperationId) {
         self.invalidated.lock().push(id);
     }
@@ -100,11 +100,11 @@ impl Node for TestNode {
 }
 
 /// Builds a claim whose token is derived from `key`, so calling this again gives the same token.
-pub(crate) fn claim(scope: &str, key: &str) -> Claim {
+pub(crate) fn claim(scope: &str, key: &str) -> ClaimRequest {
     let mut token = [0; 16];
     let length = key.len().min(token.len());
     token[..length].copy_from_slice(&key.as_bytes()[..length]);
-    Claim {
+    ClaimRequest {
         identity: identity(scope, key),
         token: Token::from_bytes(token),
         owner: OWNER,

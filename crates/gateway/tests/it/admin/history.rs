@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use oncekey_core::OperationId;
-use oncekey_store::{Claim, ExpectedRecord, Store};
+use oncekey_store::{ClaimRequest, ExpectedRecord, Store};
 use serde::Deserialize;
 
 use crate::admin::fixture::{Fixture, LEASE, claim, fixture};
@@ -50,7 +50,7 @@ async fn shows_resolution_before_second_attempt() {
     let record = fixture.store.get(id).await.unwrap().unwrap().record;
     let replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
     let token = oncekey_core::Token::from_bytes([9; 16]);
-    fixture.store.claim(Claim { token, replaces, ..claim("acc-1", "k-1") }).await.unwrap();
+    fixture.store.claim(ClaimRequest { token, replaces, ..claim("acc-1", "k-1") }).await.unwrap();
     let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "resolved", "attempted"]);
     assert_eq!(history[1].at.as_deref(), Some("2025-11-30T10:53:25.000000Z"));

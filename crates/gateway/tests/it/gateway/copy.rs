@@ -15,7 +15,7 @@ use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, Claim, FullRecord, Outcome, Resolution, StoreError,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, ClaimRequest, FullRecord, Outcome, Resolution, StoreError,
     StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::POSTGRES_15;
@@ -88,8 +88,10 @@ async fn insert_samples(store: &StoreHandle) {
     let stats = SweepStats { deleted: 3, marked_unknown: 2, has_more: false };
     store.log_sweep(stats, &samples::operator("call-2")).await.expect("log sweep");
 
-    let retried =
-        Claim { cause: Some(Cause::Status(502)), ..samples::claim(&identity(store, "retried"), samples::owner()) };
+    let retried = ClaimRequest {
+        cause: Some(Cause::Status(502)),
+        ..samples::claim(&identity(store, "retried"), samples::owner())
+    };
     store.claim(retried.clone()).await.expect("claim");
     let outcome = Outcome { event: Event::MarkUnknown(Cause::Status(502)), response: None };
     store.finish(retried.identity.id(), retried.token, outcome).await.expect("record outcome");
@@ -261,7 +263,7 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let (old, new) = (postgres_url().await, postgres_url().await);
     let source = open(&old, "default").await;
     let [open_attempt, committed] =
-        ["open", "committed"].map(|key| Claim { transactional: true, ..samples::claim_for(key) });
+        ["open", "committed"].map(|key| ClaimRequest { transactional: true, ..samples::claim_for(key) });
     for claim in [&open_attempt, &committed] {
         source.claim(claim.clone()).await.expect("claim");
     }
@@ -285,7 +287,7 @@ async fn committed_error_cannot_become_failed_after_a_copy() {
     let (old, new) = (postgres_url().await, sqlite_url(&directory, "new.db"));
     let source = open(&old, "default").await;
     let claims = [("committed", true), ("plain", false)];
-    let claims = claims.map(|(key, transactional)| Claim { transactional, ..samples::claim_for(key) });
+    let claims = claims.map(|(key, transactional)| ClaimRequest { transactional, ..samples::claim_for(key) });
     for claim in &claims {
         source.claim(claim.clone()).await.expect("claim");
         let error = samples::completed_with_status(500);

@@ -29,7 +29,7 @@ fn server(max_connections: usize) -> Server {
         request.into_body().collect().await?;
         Ok::<_, BodyError>(Response::new(ResponseBody::whole(Bytes::new())))
     }));
-    let handler: Arc<Handler> = Arc::new(Handler { service, errors: ErrorResponses::default() });
+    let handler: Arc<HttpHandler> = Arc::new(HttpHandler { service, errors: ErrorResponses::default() });
     Server::new(Arc::new(move || Arc::clone(&handler)), ServerOptions { max_connections, ..options() }, Drain::new())
 }
 

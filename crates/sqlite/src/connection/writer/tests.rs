@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::{Claim, ClaimResult, ManualClock, StoreError, WriteResult};
+use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, StoreError, WriteResult};
 use oncekey_testkit::store::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization, TransactionOperation};
@@ -62,7 +62,7 @@ fn job<T: Send + 'static>(
     (Box::new(PendingJob::new(id, 0, operation, sender)), reply)
 }
 
-fn claim_job(claim: Claim) -> (Box<dyn Job>, Reply<ClaimResult>) {
+fn claim_job(claim: ClaimRequest) -> (Box<dyn Job>, Reply<ClaimResult>) {
     job(Some(claim.identity.id()), move |connection, now| claims::claim(connection, &claim, now))
 }
 
@@ -151,7 +151,7 @@ fn assert_failure_is_isolated(
     assert_eq!(count_rows(&directory, "nodes"), 0, "the failed write should be rolled back");
 }
 
-fn outcome(claim: &Claim, body: usize) -> (Box<dyn Job>, Reply<WriteResult>) {
+fn outcome(claim: &ClaimRequest, body: usize) -> (Box<dyn Job>, Reply<WriteResult>) {
     let response = Some(samples::with_body(vec![1; body].into()));
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response };
     let (id, token) = (claim.identity.id(), claim.token);

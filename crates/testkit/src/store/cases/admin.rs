@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use oncekey_core::{Event, OperationId, State};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, Claim, Expected, ExpectedRecord,
-    Filter, MAX_ADMIN_BATCH, Outcome, Resolution, StoreError, Update,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, ClaimRequest, Expected,
+    ExpectedRecord, Filter, MAX_ADMIN_BATCH, Outcome, Resolution, StoreError, Update,
 };
 
 use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};
@@ -32,7 +32,7 @@ async fn finish_transactional(fixture: &Fixture, outcome: Outcome) -> OperationI
     let old = fixture.get(&identity).await.map(|found| found.record);
     let replaces = old.map(|old| ExpectedRecord { token: old.token, state: old.state, expired: true });
     let transactional = fixture.store.supports_sql_completion();
-    let mut claim = Claim { transactional, replaces, ..samples::claim(&identity, fixture.owner().await) };
+    let mut claim = ClaimRequest { transactional, replaces, ..samples::claim(&identity, fixture.owner().await) };
     if !transactional {
         // This is how a copy leaves such a record in a store without transactional routes.
         claim.lifetimes.run = Duration::ZERO;

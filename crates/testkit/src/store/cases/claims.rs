@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use oncekey_core::record::Times;
 use oncekey_core::{Identity, Key, Namespace, Record, Scope, State};
-use oncekey_store::{Claim, ClaimResult};
+use oncekey_store::{ClaimRequest, ClaimResult};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
@@ -109,7 +109,7 @@ pub async fn only_one_concurrent_claim_is_granted(fixture: Fixture) {
 /// A thousand concurrent claims on different keys each create a record.
 pub async fn claims_on_distinct_keys_are_all_granted(fixture: Fixture) {
     let owner = fixture.owner().await;
-    let claims: Vec<Claim> =
+    let claims: Vec<ClaimRequest> =
         (0..1000).map(|n| samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner)).collect();
     let results = join_all(claims.iter().map(|claim| fixture.store.claim(claim.clone()))).await;
     assert!(results.iter().all(|result| granted(result) == 1));

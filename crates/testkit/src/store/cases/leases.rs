@@ -18,7 +18,7 @@ fn state_of(found: &RecordSnapshot) -> EffectiveState {
 }
 
 /// Returns whether the claim's owner is alive, and checks that all read paths agree.
-async fn is_alive(fixture: &Fixture, claim: &oncekey_store::Claim) -> bool {
+async fn is_alive(fixture: &Fixture, claim: &oncekey_store::ClaimRequest) -> bool {
     let id = claim.identity.id();
     let mut seen = Vec::new();
     for store in [&fixture.store, &fixture.other] {

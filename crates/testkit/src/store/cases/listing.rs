@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use oncekey_core::State;
-use oncekey_store::{Claim, ExpectedRecord, Filter, Resolution};
+use oncekey_store::{ClaimRequest, ExpectedRecord, Filter, Resolution};
 
 use crate::store::{Actions as _, Fixture, LEASE, granted, samples};
 
@@ -23,7 +23,7 @@ async fn keys(fixture: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
     }
 }
 
-async fn claim_with(fixture: &Fixture, key: &str, modify: impl FnOnce(&mut Claim)) -> Claim {
+async fn claim_with(fixture: &Fixture, key: &str, modify: impl FnOnce(&mut ClaimRequest)) -> ClaimRequest {
     let mut claim = samples::claim(&samples::identity("acc-1", key), fixture.owner().await);
     modify(&mut claim);
     granted(&fixture.store.claim(claim.clone()).await);
@@ -134,7 +134,7 @@ pub async fn pages_are_stable(fixture: Fixture) {
     // The first page holds keys 19 to 13. Purge 13, where the cursor points, and 5, from a later
     // page. A live claim cannot be purged, so each is ended first.
     for n in [13, 5] {
-        let claim: &Claim = &claims[n];
+        let claim: &ClaimRequest = &claims[n];
         fixture.store.release_lease(claim.owner).await.expect("release lease");
         fixture.store.resolve(claim.identity.id(), Resolution::Failed).await.expect("resolve");
         fixture.store.purge(claim.identity.id()).await.expect("purge");

@@ -4,7 +4,7 @@
 //! current record, respectively.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_store::{ActionResult, Claim, ExpectedRecord, Outcome, Resolution, StoreError};
+use oncekey_store::{ActionResult, ClaimRequest, ExpectedRecord, Outcome, Resolution, StoreError};
 
 use crate::store::{Actions as _, Fixture, fenced, granted, samples, written};
 
@@ -16,7 +16,7 @@ fn outcome(event: Event) -> Outcome {
 }
 
 /// Creates a record in `state`.
-async fn record_in(fixture: &Fixture, key: &str, state: State) -> Claim {
+async fn record_in(fixture: &Fixture, key: &str, state: State) -> ClaimRequest {
     let claim = fixture.claimed("acc-1", key).await;
     let event = match state {
         State::Processing => return claim,
@@ -156,7 +156,7 @@ pub async fn release_frees_key(fixture: Fixture) {
 /// nothing is *reverted*: the record becomes unknown again, and the attempt is not counted.
 pub async fn cause_is_stored_until_outcome_is_settled(fixture: Fixture) {
     let cause = Cause::Status(502);
-    let state_cause_attempts = async |claim: &Claim| {
+    let state_cause_attempts = async |claim: &ClaimRequest| {
         let record = fixture.snapshot(&claim.identity).await.record;
         (record.state, record.cause, record.attempts)
     };
@@ -166,7 +166,7 @@ pub async fn cause_is_stored_until_outcome_is_settled(fixture: Fixture) {
     for event in [Event::Revert(cause), Event::Complete] {
         assert_eq!(state_cause_attempts(&claim).await, (State::Unknown, Some(cause), 1));
         let expected = ExpectedRecord { token: claim.token, state: State::Unknown, expired: false };
-        claim = Claim { cause: Some(cause), ..samples::retry(&claim.identity, claim.owner, expected) };
+        claim = ClaimRequest { cause: Some(cause), ..samples::retry(&claim.identity, claim.owner, expected) };
         granted(&fixture.store.claim(claim.clone()).await);
         assert_eq!(state_cause_attempts(&claim).await, (State::Processing, Some(cause), 2));
         fixture.finish(&claim, outcome(event)).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncekey_store::{Claim, MemoryStore, Store, StoreError};
+use oncekey_store::{ClaimRequest, MemoryStore, Store, StoreError};
 use oncekey_testkit::store::{Fault, FaultyStore, Fixture, Op, granted, samples, suite};
 use tokio::task::JoinSet;
 
@@ -15,14 +15,14 @@ mod without_faults {
     suite!(passthrough);
 }
 
-fn faulty() -> (Arc<FaultyStore>, Arc<MemoryStore>, Claim) {
+fn faulty() -> (Arc<FaultyStore>, Arc<MemoryStore>, ClaimRequest) {
     let clock = Arc::new(oncekey_store::ManualClock::at(oncekey_testkit::store::START));
     let inner = Arc::new(MemoryStore::new(clock));
     let claim = samples::claim_for("k");
     (Arc::new(FaultyStore::new(inner.clone())), inner, claim)
 }
 
-async fn exists(store: &MemoryStore, claim: &Claim) -> bool {
+async fn exists(store: &MemoryStore, claim: &ClaimRequest) -> bool {
     store.get(claim.identity.id()).await.expect("read").is_some()
 }
 

@@ -10,11 +10,11 @@ use oncekey_core::record::Times;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Cause, Event, OwnerId, Record, RecordedResponse, State, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
-use oncekey_store::{Claim, RecordSnapshot};
+use oncekey_store::{ClaimRequest, RecordSnapshot};
 use oncekey_testkit::store::{START, samples};
 
 /// The request that every client sends.
-pub(super) static REQUEST: LazyLock<Claim> =
+pub(super) static REQUEST: LazyLock<ClaimRequest> =
     LazyLock::new(|| samples::claim(&samples::identity("acc-1", "k"), samples::owner()));
 
 pub(super) fn token(number: u8) -> Token {
@@ -109,7 +109,7 @@ impl Store {
     }
 
     /// Returns the attempt number if the claim is granted.
-    pub(super) fn claim(&mut self, claim: &Claim) -> Option<u32> {
+    pub(super) fn claim(&mut self, claim: &ClaimRequest) -> Option<u32> {
         let record = self.row.map(Row::record);
         match change::on_claim(record.as_ref().map(|record| (record, self.is_alive(record.owner))), claim, START) {
             ClaimChange::Put(record) => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Cause, Event, OwnerId, State, transition};
-use oncekey_store::{Claim, ExpectedRecord, RecordSnapshot};
+use oncekey_store::{ClaimRequest, ExpectedRecord, RecordSnapshot};
 
 use super::store::{Hashed, REQUEST, Response, Row, Store, token};
 use super::{Flaw, Route};
@@ -227,7 +227,7 @@ impl World {
         if route.has(Flaw::NoCompareAndSet) && replaces.is_some() {
             replaces = self.store.row.map(|row| (row.token, row.state));
         }
-        self.store.claim(&Claim {
+        self.store.claim(&ClaimRequest {
             token: token(intent.token.unwrap()),
             owner,
             replaces: replaces.map(|(claim, state)| ExpectedRecord { token: token(claim), state, expired: false }),

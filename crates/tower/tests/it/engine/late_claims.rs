@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_store::{Claim, Store};
+use oncekey_store::{ClaimRequest, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted};
 use oncekey_testkit::with;
 
@@ -12,7 +12,7 @@ use crate::engine::fixture::{Fixture, long_wait_policy, send, settings, setup, s
 use crate::engine::upstream::Behavior;
 
 /// Delivers `claim` minutes after its call failed, and returns the record's state one lease later.
-async fn deliver_late(fixture: &Fixture, claim: &Claim) -> EffectiveState {
+async fn deliver_late(fixture: &Fixture, claim: &ClaimRequest) -> EffectiveState {
     fixture.store.heal(Op::Claim);
     advance_time(Duration::from_mins(3)).await;
     granted(&fixture.store.claim(claim.clone()).await);
@@ -101,7 +101,7 @@ async fn claim_whose_outcome_was_lost_ends_within_a_lease() {
         let _elsewhere = start_gated(&other, &upstream, upstream.call("elsewhere"), Behavior::COMPLETE).await;
         engine.run(upstream.call("k")).await;
         // Simulate the failover by restoring the claim. A waiting retry must not hide it from its owner.
-        let claim = Claim { transactional, ..fixture.store.last_claim().unwrap() };
+        let claim = ClaimRequest { transactional, ..fixture.store.last_claim().unwrap() };
         fixture.store.purge(claim.identity.id()).await.unwrap();
         granted(&fixture.store.claim(claim).await);
         let _retry = (!transactional).then(|| spawn(&engine, upstream.call_with_policy("k", long_wait_policy())));

@@ -16,7 +16,9 @@ use oncekey_core::{Cause, Fingerprint, Recipe};
 use oncekey_testkit::store::{Gate, samples};
 use oncekey_testkit::with;
 use oncekey_tower::ResponseBody;
-use oncekey_tower::internal::{Attempt, Call, Classified, Execution, Failure, Handler, NotExecuted, ResponseStream};
+use oncekey_tower::internal::{
+    Attempt, AttemptResponse, Call, Classified, Failure, Handler, NotExecuted, ResponseStream,
+};
 use parking_lot::Mutex;
 
 /// The behavior of one execution.
@@ -129,7 +131,7 @@ impl Upstream {
         Call { fingerprint: fingerprint(2), handler: Box::new(TestHandler { digest: |_| 2, ..self.handler() }), ..call }
     }
 
-    async fn run(self: Arc<Self>, attempt: Attempt) -> Result<Execution, Failure> {
+    async fn run(self: Arc<Self>, attempt: Attempt) -> Result<AttemptResponse, Failure> {
         let (gate, behavior) = self.script.lock().pop_front().unwrap_or_else(|| (open_gate(), Behavior::COMPLETE));
         if !self.skips_claim_check.load(Ordering::SeqCst)
             && let Err(error) = attempt.begin().await
@@ -141,7 +143,7 @@ impl Upstream {
         let response = samples::with_body(format!("run {number}").into());
         let respond = |response, class, stream| {
             let classified = Classified { response, class, conclusive: class == ResponseClass::Completed };
-            Ok(Execution { original: original(number).into(), classified, stream })
+            Ok(AttemptResponse { original: original(number).into(), classified, stream })
         };
         gate.pass().await;
         let result = match behavior {
@@ -181,7 +183,7 @@ impl Handler for TestHandler {
         Fingerprint::from_parts([(self.digest)(recipe); 32], recipe.clone())
     }
 
-    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<AttemptResponse, Failure>> {
         assert!(!self.panics, "test panic");
         Box::pin(async move {
             self.gate.pass().await;

@@ -15,11 +15,12 @@ use oncekey_core::{
     Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token, claim_header,
 };
 use oncekey_store::{
-    AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
-    Outcome, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee,
+    ManualClock, Outcome, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update,
+    WriteResult,
 };
 use oncekey_tower::ResponseBody;
-use oncekey_tower::internal::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use oncekey_tower::internal::{Attempt, AttemptResponse, Classified, Failure, Handler, NotExecuted};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -113,7 +114,7 @@ pub(crate) fn key_of(id: OperationId) -> Key {
 }
 
 /// Sends a request to the upstream.
-async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt) -> Result<Execution, Failure> {
+async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt) -> Result<AttemptResponse, Failure> {
     attempt.begin().await.map_err(Failure::NotSent)?;
     let request = Request { key: key_of(attempt.id), ..request };
     let (key, network) = (request.key, &connection.network);
@@ -141,7 +142,7 @@ async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt
         return Err(Failure::Lost(Cause::ConnectionLost, String::new()));
     }
     let classified = Classified { response, class, conclusive: status.is_success() };
-    Ok(Execution { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
+    Ok(AttemptResponse { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
 }
 
 /// Sends a request to the simulated upstream.
@@ -157,7 +158,7 @@ impl Handler for Sender {
             && matches!(redirects, [first] if first.record.fingerprint.digest()[0] == ORIGINAL_BODY)
     }
 
-    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<AttemptResponse, Failure>> {
         Box::pin(execute(self.0, self.1, attempt))
     }
 
@@ -261,7 +262,7 @@ impl Store for Connection {
         &self.info
     }
 
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+    async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError> {
         let (key, token, owner) = (key_of(claim.identity.id()), claim.token, claim.owner);
         let sent_at = self.now();
         self.send(self.next_fault(), |store, network| async move {
