@@ -1,6 +1,7 @@
 DO $install$
 DECLARE
-    -- These types are resolved on the caller's search path, so they name their schema. `integer` is a keyword.
+    -- The types name their schema, because they are resolved before the search path is changed below. `integer` is a
+    -- keyword, so it needs no schema.
     callers_path pg_catalog.text := pg_catalog.current_setting('search_path');
     callers_lock_timeout pg_catalog.text := pg_catalog.current_setting('lock_timeout');
     installed integer;
@@ -8,12 +9,14 @@ DECLARE
     other pg_catalog.name;
     revocation pg_catalog.text;
 BEGIN
--- Other roles could put functions on the caller's path, and have them run with the caller's privileges.
+-- Search only the system catalog. Otherwise another role could put a function on the search path of the caller, and
+-- this script would run that function with the privileges of the caller.
 PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 PERFORM pg_advisory_xact_lock({INSTALL_LOCK});
 
--- The checks query the catalog, because `to_regclass` could answer from a cache that is older than the lock.
--- CREATE SCHEMA IF NOT EXISTS would need the CREATE privilege on the database even if the schema exists.
+-- Query the catalog to see what is installed. `to_regclass` uses a cache, and could miss what another installer
+-- committed while we waited for the lock. Also avoid CREATE SCHEMA IF NOT EXISTS, which needs the CREATE privilege on
+-- the database even if the schema exists.
 IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '{NAME}') THEN
     CREATE SCHEMA "{NAME}";
 END IF;
@@ -28,7 +31,8 @@ IF EXISTS (
     SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
     WHERE relname = 'oncekey_schema' AND nspname = '{NAME}'
 ) THEN
-    -- An application's role may only be allowed to call the functions, and a gateway's only to read the tables.
+    -- Read the version from the view if this role may, and otherwise through the functions. The role of a gateway may
+    -- only have access to the tables, and the role of an application only to the functions.
     IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
         SELECT version, oldest_supported_version INTO STRICT installed, oldest_supported FROM oncekey.oncekey_schema;
     ELSE
@@ -44,7 +48,8 @@ IF EXISTS (
 END IF;
 
 IF installed IS NULL OR installed < {VERSION} THEN
-    -- A function of another role could be chosen instead of one of ours with the same name.
+    -- Refuse to install if an untrusted role has or can create functions in the schema. PostgreSQL could call a
+    -- function of that role instead of ours with the same name.
     other := ({UNTRUSTED_CREATOR});
     IF other IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = concat(
@@ -56,7 +61,8 @@ END IF;
 IF installed IS NULL THEN
 {OBJECTS}
 installed := {FIRST_VERSION};
--- Default privileges may let other roles create triggers, which would run with the privileges of our functions.
+-- Revoke TRIGGER on the new tables from everyone but their owner. Default privileges may have granted it, and a trigger
+-- of another role would run with the privileges of our functions.
 FOR revocation IN
     SELECT concat('REVOKE TRIGGER ON ', c.oid::regclass, ' FROM ', coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
@@ -67,7 +73,8 @@ LOOP
 END LOOP;
 END IF;
 
--- While an upgrade waits for a table, so does every request. It therefore waits briefly, and tries again.
+-- Apply the upgrades with a short lock timeout, and try up to 60 times. While an upgrade waits for a table lock, every
+-- request waits behind it, so a long wait would stall the application.
 FOR attempt IN 1..60 LOOP
     EXIT WHEN installed >= {VERSION};
     BEGIN

@@ -1,13 +1,15 @@
 -- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
 
--- The marker that `oncekey copy` leaves. The table is empty until the store takes part in a copy.
+-- Holds the marker with which `oncekey copy` flags this store, for example as a retired source or an incomplete
+-- destination. The table has at most one row, and is empty until the store takes part in a copy.
 CREATE TABLE oncekey.idempotency_copy (
     one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
     marker TEXT
 );
 
--- This view holds the schema's version, and the oldest version whose processes can still use the schema. It also
--- identifies the tables as oncekey's. A row in a table would be lost by TRUNCATE, or by a dump without data.
+-- This view returns the version of the schema, and the oldest version whose processes can still use the schema. It also
+-- shows that the tables belong to oncekey. It is a view because a row in a table would be lost by TRUNCATE, or by a
+-- dump without data.
 {VERSION_VIEW}
 
 -- One row per operation.
@@ -25,16 +27,18 @@ CREATE TABLE oncekey.idempotency_keys (
     created_at TIMESTAMPTZ NOT NULL,
     started_at TIMESTAMPTZ NOT NULL,
     deadline TIMESTAMPTZ NOT NULL,
-    -- The end of processing and the expiry of the record. Both are NULL while it is `processing`.
-    -- A record that has only an expiry is the uncommitted claim of a transaction (see `_insert_claim`).
+    -- When the attempt ended, and when the record expires. Both are NULL while the record is `processing`. A row with
+    -- `expires_at` but no `completed_at` is an in-transaction claim that has no response yet (see `_insert_claim`).
     completed_at TIMESTAMPTZ,
     expires_at TIMESTAMPTZ,
-    -- The route's lifetimes, so that any process can expire the record without knowing its route.
+    -- How long a claim, a finished record and an unknown record last. They are copied from the route, so that any
+    -- process can expire the record without knowing the route.
     claim_ttl_micros BIGINT NOT NULL,
     ttl_micros BIGINT NOT NULL,
     unknown_ttl_micros BIGINT NOT NULL,
 
-    -- NULL means 0 and takes no space. Most records are never replayed.
+    -- How often the response was replayed. NULL means 0 and takes no space, which helps because most records are never
+    -- replayed.
     replays BIGINT,
     attempts INTEGER NOT NULL,
     response_status SMALLINT,
@@ -42,8 +46,8 @@ CREATE TABLE oncekey.idempotency_keys (
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
     state TEXT COLLATE "C" NOT NULL,
-    -- The current claim and the node that made it. Every later write checks the token. For a claim of
-    -- `oncekey.claim`, the owner is 16 zero bytes, which stand for the application.
+    -- The token identifies the current claim, and every later write checks it. The owner is the node that made the
+    -- claim, or 16 zero bytes if an application made it with `oncekey.claim`.
     token BYTEA NOT NULL,
     owner BYTEA NOT NULL,
 
@@ -61,45 +65,48 @@ CREATE TABLE oncekey.idempotency_keys (
     -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
     cause TEXT,
 
-    -- The recorded response, with its head in oncekey's encoding. A NULL body with a status means
-    -- that the body was streamed and not stored, which differs from an empty body.
+    -- The recorded response. `_encode_head` shows the format of the head. If there is a status but the body is NULL,
+    -- the body was not stored, for example because it was too large. That differs from an empty body.
     response_head BYTEA,
     response_body BYTEA,
 
-    -- NULL unless the operation is resumable. It is the token of the first attempt, and later attempts keep it.
+    -- The token of the first attempt of a resumable operation, or NULL for any other operation. It stays the same in
+    -- later attempts, and so tells this operation from a later use of the same key.
     first_token UUID,
     -- TRUE once `oncekey._report_unknown` has returned the operation, and NULL until then.
     reported BOOLEAN
 ) WITH (
-    -- Without free space in reserve, a page could have room for a claim but not for its outcome. The
-    -- outcome would move to another page, vacuum would offer the gap to the next claim, and each reuse
-    -- would write the whole page to the WAL. With the reserve, a small outcome stays on its page.
+    -- Keep a tenth of each page free, so that a row can stay on its page when a small response is added to it.
+    -- Otherwise the row would move to another page, and vacuum would offer the gap to the next claim. Each such reuse
+    -- of a page would write the whole page to the WAL.
     fillfactor = 90,
-    -- Each operation leaves two dead rows, its claim and its swept record. Every vacuum rewrites most
-    -- of the primary key, so running it more often would mainly add WAL.
+    -- Vacuum when about a tenth of the rows are dead. Each operation leaves two dead rows: its claim and its swept
+    -- record. Every vacuum rewrites most of the primary key index, so more frequent runs would mainly add WAL.
     autovacuum_vacuum_scale_factor = 0.1,
     autovacuum_vacuum_insert_scale_factor = 0.05,
     autovacuum_analyze_scale_factor = 0.05
 );
 
--- Bodies are often compressed already, so compression would cost more than it saves.
+-- Do not compress bodies. They are often compressed already, so compression would cost more than it saves.
 ALTER TABLE oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
 
 CREATE SEQUENCE oncekey.idempotency_claims OWNED BY oncekey.idempotency_keys.claim_no;
 
--- The indexes are partial, so that a claim adds an entry to the first one and its outcome to the
--- next two. A query can use them only if it repeats their conditions.
+-- The indexes are partial, so that each write updates few of them. A `processing` row is only in the first index, and a
+-- finished row is in the next two. A query can use a partial index only if it repeats the WHERE condition.
 
--- Running claims, for sweeps, gauges and listings. The second condition follows from the first. It keeps the
--- planner from choosing this index for statements that look up a running claim by its ID.
+-- Running claims, for sweeps, gauges and listings. A `processing` row never has an expiry, so the second condition
+-- excludes no rows. Its purpose is to hide this index from statements that look up a running claim by its ID, which
+-- should use the primary key.
 CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys (deadline)
     WHERE state = 'processing' AND expires_at IS NULL;
 -- All other records, in the order of listings.
 CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no) WHERE state <> 'processing';
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
--- The few records that need an operator's attention. The second column lets `oncekey._report_unknown` skip
--- reported ones without reading their rows. An index of its own would slow down every claim.
+-- Unknown records, which are few and need an operator. The column `reported` lets `oncekey._report_unknown` skip the
+-- records that it has already returned, without reading their rows. A separate index for that would slow down every
+-- claim.
 CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no, reported) WHERE state = 'unknown';
 
 -- Node leases. A missing row is equivalent to an expired lease.
@@ -108,7 +115,7 @@ CREATE TABLE oncekey.idempotency_nodes (
     alive_until TIMESTAMPTZ NOT NULL
 ) WITH (fillfactor = 50);
 
--- The claims passed to `oncekey._abandon`. They are not granted if they arrive later.
+-- The claims that `oncekey._abandon` has undone. If a delayed call makes such a claim later, it is not granted.
 CREATE TABLE oncekey.idempotency_abandoned (
     id UUID NOT NULL,
     token UUID NOT NULL,
@@ -118,8 +125,9 @@ CREATE TABLE oncekey.idempotency_abandoned (
 
 CREATE INDEX idempotency_abandoned_expiry ON oncekey.idempotency_abandoned (expires_at);
 
--- The records that are steps of a resumable operation. Resolutions and retries can prolong that operation without
--- limit, so a step does not expire by itself. A sweep deletes it once the operation's record is gone.
+-- Links the record of each step to the resumable operation that ran the step. A sweep deletes the step once the record
+-- of the operation is gone. A fixed expiry would not work, because retries and resolutions can prolong the operation
+-- without limit.
 CREATE TABLE oncekey.idempotency_steps (
     id UUID NOT NULL PRIMARY KEY,
     operation_id UUID NOT NULL,

@@ -1,11 +1,14 @@
--- Claims (protocol rules Q2 and Q3).
+-- The functions that claim a key (protocol rules Q2 and Q3). There are two kinds of claim:
 --
--- An in-transaction claim lives in one transaction, together with the application's writes. A leased
--- claim is committed first, and is finished later by whoever has its token. Every transaction
--- that makes a claim holds an advisory lock on the operation, so that others notice it without waiting.
+-- - An in-transaction claim commits or rolls back together with the writes of the application.
+-- - A leased claim is committed before the work starts. Whoever has its token records the outcome later.
+--
+-- Every transaction that makes a claim holds an advisory lock on the operation ID. Other transactions cannot see the
+-- uncommitted row, but they can test that lock without waiting.
 
--- Returns whether `_abandon` has been called for a claim. The caller holds the operation's advisory lock.
--- Raises a serialization failure if that call is newer than the transaction's snapshot.
+-- Returns whether `_abandon` has been called for the claim with this token. The caller must hold the advisory lock of
+-- the operation. Above READ COMMITTED, raises a serialization failure if `_abandon` committed after the snapshot of
+-- this transaction was taken.
 CREATE FUNCTION oncekey._is_abandoned(id uuid, token uuid) RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 BEGIN
@@ -13,7 +16,7 @@ BEGIN
         PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
         RETURN FOUND;
     END IF;
-    -- Only an insert notices a row that the snapshot does not show.
+    -- Test for the row by inserting it. A SELECT would miss a row that is newer than the snapshot.
     INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN true;
@@ -23,11 +26,17 @@ BEGIN
 END
 $$;
 
--- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
--- false instead of waiting if another transaction is using the record, or has changed it.
+-- Inserts the record of a new claim, and returns whether the claim was granted. `replaced` is the expired or failed
+-- record to delete first, and has a null ID if there is none. Never waits: returns false if another transaction is
+-- using the record or has changed it. Also returns false for a claim that was abandoned.
 --
--- No other transaction ever sees an in-transaction claim. So its row gets the state and the expiry that it
--- will have when it commits, and adding the response changes no index.
+-- An in-transaction claim is inserted as `completed`, with its expiry already set. That is safe, because no other
+-- transaction sees the row before it has a response. It is also cheaper, because adding the response then usually
+-- changes no indexed column.
+--
+-- Other sessions cannot see that uncommitted row, but they can see locks. So an in-transaction claim also takes a
+-- shared advisory lock whose key holds the start time, and `_stats` reads the age of the claim from `pg_locks`. That
+-- lock blocks nobody.
 CREATE FUNCTION oncekey._insert_claim(
     id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text,
     ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
@@ -41,11 +50,11 @@ DECLARE
     lease_micros bigint;
     expires timestamptz;
 BEGIN
-    -- The insert would wait for another transaction's insert. This lock detects one without waiting.
+    -- Try the advisory lock first. Otherwise the INSERT below would wait for a concurrent claim to commit.
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
     ELSIF lease IS NULL THEN
-        -- The margin is for the work. If that takes longer, `_complete_raw` moves the expiry.
+        -- Add a small margin for the time until `_complete_raw`, which otherwise has to move the expiry.
         expires := started + ttl + least(ttl / 1000, '1 second');
     ELSIF oncekey._is_abandoned(id, token) THEN
         RETURN false;
@@ -81,8 +90,8 @@ BEGIN
     ELSIF lease IS NOT NULL THEN
         RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
-    -- Without the limit, a frozen client would hold the key for as long as its connection lasts. The second
-    -- lock blocks nobody. It tells `_stats`, which cannot see the row, when the claim was made.
+    -- Limit the idle time, or a frozen client would hold the key for as long as its connection lasts. Then take the
+    -- shared lock that shows `_stats` when this claim was made.
     RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
@@ -135,7 +144,8 @@ BEGIN
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
-    -- If the insert fails, the record may have been committed after the first read, so read it again.
+    -- Try twice. If the insert fails, another transaction may have just committed a record, which the second read
+    -- finds.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         IF FOUND THEN
@@ -149,8 +159,8 @@ BEGIN
             is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
                 route, method, path, idle_timeout, lease, token, unknown_ttl);
         ELSE
-            -- The snapshot may be too old to show the record. The caller's next transaction will see it.
-            -- Catching an error takes a subtransaction, which is why the other branch does without.
+            -- If the record is newer than our snapshot, the insert raises an error. Answer `in_progress`, so that the
+            -- caller tries a new transaction. Catching errors costs a subtransaction, so only this branch does it.
             BEGIN
                 is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
                     ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
@@ -162,14 +172,15 @@ BEGIN
     END LOOP;
 
     IF is_claimed AND resumable THEN
-        -- `_insert_claim` leaves this out, so that other claims do not pay for it. The operation inherits nothing
-        -- from a failed record, whose age would shorten its retry window.
+        -- Mark the operation as resumable here, so that `_insert_claim` stays cheap for other claims. Also reset the
+        -- age and attempts that came from a failed record, because that age would shorten the retry window.
         first_token := token;
         UPDATE oncekey.idempotency_keys AS k SET first_token = token, created_at = k.started_at, attempts = 1
         WHERE k.id = operation_id;
     ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
         IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
-            -- The caller never learned that its claim was committed. The standbys may not have it yet.
+            -- The caller is repeating its own claim, whose commit was not acknowledged. Grant it again, and make this
+            -- commit wait for the standbys, which may not have the claim yet.
             is_claimed := oncekey.confirm() IS NOT NULL;
             first_token := existing.first_token;
         ELSE
@@ -188,8 +199,8 @@ BEGIN
 END
 $$;
 
--- Like `claim`, but cheaper, and only for the usual case: a key that has no record, and valid arguments.
--- Returns whether it has claimed the key. If not, it has changed nothing, and `claim` tells why.
+-- A faster `claim` for the usual case: a key without a record, valid arguments and READ COMMITTED. Returns whether it
+-- claimed the key. After false, no row has changed, and the caller must call `claim` to get the full answer.
 CREATE FUNCTION oncekey._claim_new(
     scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text,
     recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
@@ -199,7 +210,8 @@ DECLARE
     id uuid := oncekey._operation_id(namespace, scope, key);
 BEGIN
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
-    -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
+    -- Repeat the checks of `claim` in one expression, so that no unreadable record is stored. The NOT NULL constraints
+    -- of the table reject missing values.
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
@@ -215,8 +227,11 @@ BEGIN
 END
 $$;
 
--- Returns what `claim` would return, but `free` instead of claiming. Its lock keeps others from claiming
--- a free key, so call it in a short transaction of its own.
+-- Looks up a key without claiming it. The result is the same as from `claim`, except that it is `free` where `claim`
+-- would grant a claim.
+--
+-- Call this in a short transaction of its own. To detect an uncommitted claim, it takes a shared advisory lock, and
+-- nobody can claim the key until the transaction ends.
 CREATE FUNCTION oncekey._lookup(
     operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea,
     OUT claim_age_seconds float8, OUT lease_left_seconds float8
@@ -230,7 +245,7 @@ BEGIN
     ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
         PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
     END IF;
-    -- The transaction that held the lock may have committed after the first read, so read again.
+    -- If the key looks free, take the lock and read again. A claim may have committed after the first read.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         checked := clock_timestamp();
@@ -252,8 +267,9 @@ BEGIN
 END
 $$;
 
--- Returns the recipe of a record's fingerprint, or null if there is no record. A client whose settings
--- have changed uses it to compute a retry's fingerprint in the same way as the first request's.
+-- Returns the recipe with which the fingerprint of a record was computed, or null if there is no record. A client
+-- hashes a retry with this recipe. Otherwise a change to its fingerprint settings would make the retry look like a
+-- different request.
 CREATE FUNCTION oncekey._recipe(operation_id uuid) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
@@ -264,8 +280,9 @@ BEGIN
 END
 $$;
 
--- Undoes a leased claim under which nothing has run, such as one whose commit was never acknowledged.
--- Returns false if a transaction may still commit that claim, so that the call must be repeated.
+-- Undoes a leased claim whose work never started, for example because the commit of the claim was not acknowledged.
+-- Returns false if another transaction holds the advisory lock of the operation. That transaction may still commit the
+-- claim, so the caller must call this function again.
 CREATE FUNCTION oncekey._abandon(operation_id uuid, token uuid) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -279,16 +296,18 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
-    -- The call that makes the claim may still be on its way.
+    -- Remember the token, so that the claim is refused if a delayed call makes it later. Then delete some old tokens.
     INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
     DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
         SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
         ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
-    -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
+    -- Delete the record, unless an earlier attempt may have taken effect. A first attempt is deleted even if a sweep
+    -- has marked it as unknown, because we know that nothing ran.
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
         AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
-    -- A resumed operation becomes unknown again, and the claim does not count as an attempt. The new token ends it.
+    -- If the claim resumed an unknown operation, make the record unknown again and do not count the attempt. Replace
+    -- the token, so that the abandoned claim can no longer write.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
@@ -297,11 +316,13 @@ BEGIN
 END
 $$;
 
--- Keeps a transaction from committing an in-transaction claim that it has neither completed nor released.
+-- Raises an error if a transaction commits an in-transaction claim that it has neither completed nor released. The
+-- deferred trigger below calls this at commit. Otherwise a `completed` record without a response would be committed.
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
-    -- Either outcome replaces this version of the row.
+    -- Look for the row version that the claim inserted. Completing updates the row and releasing deletes it, so that
+    -- version is still visible only if neither happened.
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
         RAISE invalid_transaction_termination

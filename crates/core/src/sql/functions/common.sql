@@ -1,4 +1,5 @@
--- What the other functions share: arguments, the settings of a transaction, and the state of a record.
+-- Helpers that the other functions share. They reject arguments, change settings of the transaction, and compute the
+-- state of a record.
 
 -- Raises the error for an invalid argument. The message omits the value, which may be confidential.
 CREATE FUNCTION oncekey._reject(argument text, requirement text) RETURNS boolean LANGUAGE plpgsql AS $$
@@ -7,36 +8,43 @@ BEGIN
 END
 $$;
 
--- Derives the operation ID in the same way as `Identity::id`. A caller could supply it for less, but a
--- wrong ID would make the record unreadable.
+-- Derives the operation ID from the namespace, scope and key, in the same way as `Identity::id` in Rust. Letting the
+-- caller pass the ID would be cheaper, but a wrong ID would make the record unreadable.
+--
+-- The hash input is a label, and then each field with its length as an 8-byte prefix. `array_send` builds that in one
+-- call. It writes a 4-byte length before each element, so an empty element before each field supplies the 4 leading
+-- zero bytes. The 20-byte label then overwrites the 20-byte header of the array.
 CREATE FUNCTION oncekey._operation_id(namespace text, scope text, key text) RETURNS uuid LANGUAGE plpgsql AS $$
 DECLARE
-    -- Each field follows its length in 8 bytes. An array's binary form gives each element a length in 4
-    -- bytes, so an empty one supplies the other 4. The label replaces the array's header of 20 bytes.
+    -- The empty elements widen each length prefix to 8 bytes, as described above.
     hash bytea := sha256(overlay(array_send(ARRAY[
         '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
     ]) PLACING 'oncekey/operation/v1' FROM 1));
 BEGIN
-    -- Set the version to 8 and the variant to that of RFC 9562.
+    -- Turn the first 16 bytes into a version 8 UUID, by setting the version and variant bits (RFC 9562).
     RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex')::uuid;
 END
 $$;
 
--- Shortens the time that the caller's transaction may stay idle, unless it is shorter already. Returns true.
+-- Lowers `idle_in_transaction_session_timeout` to `timeout` for the current transaction, unless it is already lower.
+-- Always returns true.
 CREATE FUNCTION oncekey._limit_idle_time(timeout interval) RETURNS boolean LANGUAGE sql AS $$
     SELECT set_config('idle_in_transaction_session_timeout', (1000 * date_part('epoch',
         least(timeout, nullif(current_setting('idle_in_transaction_session_timeout'), '0')::interval)))::text, true) IS NOT NULL
 $$;
 
--- Makes the caller's commit as durable as the server can, whatever the session's default is. Returns true.
+-- Turns `synchronous_commit` on for the current transaction, unless it is already `on` or `remote_apply`. With a weaker
+-- setting, a crash or a failover could lose the commit. Always returns true.
 CREATE FUNCTION oncekey._commit_durably() RETURNS boolean LANGUAGE sql AS $$
     SELECT CASE WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') THEN true
         ELSE set_config('synchronous_commit', 'on', true) IS NOT NULL END
 $$;
 
--- Makes the transaction's commit wait until every record that it has seen is on the synchronous standbys.
--- A commit becomes visible without them if its wait is interrupted or the server restarts, and a failover
--- would then undo an operation whose response was replayed. Returns false if there is nothing to wait for.
+-- Makes the commit of the current transaction wait until the synchronous standbys have every record that the
+-- transaction has seen. Returns false if there are no synchronous standbys to wait for.
+--
+-- Call this before replaying a response. PostgreSQL shows a commit that the standbys lack if the wait for them was
+-- interrupted, or if the server restarted. A failover would then undo an operation whose response was replayed.
 CREATE FUNCTION oncekey.confirm() RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -45,15 +53,16 @@ BEGIN
     IF current_setting('synchronous_standby_names') = '' THEN
         RETURN false;
     END IF;
-    -- Only a commit with a write waits. This one is a lease that has expired, which the next line removes.
+    -- Insert and delete a dummy row, because a commit waits for the standbys only if the transaction has written.
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
     DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
     RETURN oncekey._commit_durably();
 END
 $$;
 
--- Returns the state of a record at the time `at`, like `effective_state`: a claim whose lease has passed
--- is `unknown`, and an expired record is `absent`.
+-- Returns the state of a record at the time `at`, like `effective_state` in Rust. It can differ from the stored state:
+-- a claim whose lease has passed is `unknown`, an expired record is `absent`, and an in-transaction claim is
+-- `processing` until it has a response.
 CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
     SELECT CASE
         WHEN k.expires_at IS NOT NULL AND k.completed_at IS NULL THEN 'processing'
@@ -68,12 +77,13 @@ CREATE FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamptz) RETUR
     SELECT CASE WHEN k.state = 'processing' AND k.deadline <= at THEN 'owner lost' ELSE coalesce(k.cause, 'unspecified') END
 $$;
 
--- Returns whether a record has a leased claim that still lasts at the time `at`.
+-- Returns whether a record is held by a leased claim whose lease has not passed at the time `at`.
 CREATE FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean LANGUAGE sql STABLE AS $$
     SELECT k.state = 'processing' AND NOT k.transactional AND k.deadline > at
 $$;
 
--- Returns what a record means for a request: `free`, or the result of a claim that is not granted.
+-- Returns what a request with this fingerprint gets from an existing record: `free` if it may claim the key, and
+-- otherwise `in_progress`, `key_reused`, `completed` or `unknown`.
 CREATE FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamptz) RETURNS text
 LANGUAGE plpgsql AS $$
 DECLARE

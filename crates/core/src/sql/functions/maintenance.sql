@@ -1,7 +1,7 @@
 -- Expiry, gauges and the schema's version.
 
--- Deletes up to `batch_size` expired records of any namespace and returns their number. It first marks
--- claims whose lease has passed as unknown, which gives them a time to expire.
+-- Deletes up to `batch_size` expired records of any namespace, and returns their number. It first marks claims whose
+-- lease has passed as `unknown` and sets their expiry, because a record without an expiry is never deleted.
 CREATE FUNCTION oncekey.sweep(batch_size integer DEFAULT 1000) RETURNS integer
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -24,8 +24,9 @@ BEGIN
 END
 $$;
 
--- Returns the figures for a namespace's gauges. It samples about 500 pages of the table, so
--- `completed_records` and `failed_records` are estimates for a larger one.
+-- Returns the values for the gauges of a namespace. In-transaction claims are counted from their advisory locks,
+-- because their rows are not visible yet (see `_insert_claim`). `completed_records` and `failed_records` come from a
+-- sample of about 500 pages, so they are estimates if the table is larger.
 CREATE FUNCTION oncekey._stats(
     namespace text DEFAULT 'default',
     OUT open_claims bigint, OUT oldest_claim_age_seconds float8, OUT completed_records bigint, OUT size_bytes bigint,
@@ -45,13 +46,14 @@ BEGIN
     FROM pg_locks
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
-    -- Leased claims are in the table. One whose lease has passed is unknown, even before a sweep.
+    -- Add the leased claims, which are in the table. A claim whose lease has passed counts as unknown, even if no sweep
+    -- has marked it yet.
     SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.namespace = namespace AND k.scope_source = 'sql';
-    -- `IS TRUE` keeps the planner on the index of unknown records.
+    -- `IS TRUE` hides the other conditions from the planner, so that it uses the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;

@@ -1,6 +1,6 @@
--- The ways to end a claim (protocol rules Q4 and Q5).
+-- The functions that end a claim, by recording its outcome or releasing its key (protocol rules Q4 and Q5).
 
--- Returns the operation ID of a claim, which has one of three forms:
+-- Returns the operation ID in a claim string, or raises an error if the string has none of these three forms:
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
 -- - `lease:ID:TOKEN`, from `claim` with a lease or from `_resume`.
@@ -23,13 +23,17 @@ BEGIN
 END
 $$;
 
--- Returns the token in a leased claim, or null for another kind of claim.
+-- Returns the token in the string of a leased claim, or null for another kind of claim.
 CREATE FUNCTION oncekey._claimed_token(claim text) RETURNS uuid LANGUAGE sql IMMUTABLE AS $$
     SELECT CASE WHEN claim ^@ 'lease:' THEN right(claim, 36)::uuid END
 $$;
 
--- Records a response whose headers the caller has already chosen and encoded. `token` is null for an
--- in-transaction claim. A null body is recorded as not stored. Returns false if the claim is no longer current.
+-- Records a response whose headers the caller has already filtered and encoded. `token` is null for an in-transaction
+-- claim. A null `body` records that the body was not stored. Returns false if the claim is no longer current.
+--
+-- A leased claim can be completed even after its lease has passed, or after an operator has resolved it as `failed`, as
+-- long as the record still has its token. The late response shows what really happened, and prevents a second
+-- execution. A resumable operation is safe to run again, so there the `failed` state is kept.
 CREATE FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -49,15 +53,14 @@ BEGIN
         body := '';
     END IF;
     IF token IS NULL THEN
-        -- `_insert_claim` has set the state, and an expiry that is usually late enough. `IS TRUE` keeps the
-        -- planner from scanning the index of expiries, which looks as cheap while the table is empty.
+        -- An in-transaction claim already has its final state, and an expiry that is usually late enough. `IS TRUE`
+        -- makes the planner use the primary key. On an empty table, the expiry index would look as cheap.
         UPDATE oncekey.idempotency_keys AS k
         SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
             response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
         WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
     ELSE
-        -- A leased claim can be completed late, as long as it has not been replaced, because that tells
-        -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
+        -- A leased claim can be completed late, as described above.
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'completed', cause = NULL,
             completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
@@ -69,7 +72,8 @@ BEGIN
 END
 $$;
 
--- Aborts a transaction whose claim could not be completed, so that its writes cannot commit without a record.
+-- Raises the error for a claim that could not be completed. The error aborts the transaction, so that the writes of the
+-- application cannot commit without a record.
 CREATE FUNCTION oncekey._reject_claim() RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
     RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
@@ -78,8 +82,8 @@ BEGIN
 END
 $$;
 
--- Records the response for a gateway's claim, whose route decides what is kept. Returns false if the claim
--- is no longer current.
+-- Records the response for a claim that a gateway made. The claim string carries the settings of the route: which
+-- headers to drop, and the largest body to store. Returns false if the claim is no longer current.
 CREATE FUNCTION oncekey._complete_for_gateway(claim text, status integer, headers jsonb, body bytea)
 RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
@@ -98,7 +102,8 @@ BEGIN
     IF split_part(claim, ':', 5) <> '' THEN
         header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
     END IF;
-    -- The row lock orders this update and a gateway's write that ends the attempt.
+    -- The gateway may be ending this attempt at the same time. Both writes lock the row and require `processing`, so
+    -- only the first succeeds.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'completed', completed_at = finished, cause = NULL,
         expires_at = finished + k.ttl_micros * interval '1 microsecond',
@@ -118,7 +123,8 @@ BEGIN
         IF NOT oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
             RETURN false;
         END IF;
-        -- This error commits together with the caller's writes, so no operator may resolve it as failed.
+        -- This 5xx commits together with writes of the application. Set `transactional`, so that no operator can
+        -- resolve the record as `failed`, which would let a retry repeat those writes.
         UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
         RETURN true;
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
@@ -128,7 +134,7 @@ BEGIN
 END
 $$;
 
--- Records the response of a claimed operation. Returns true.
+-- Records the response of a claimed operation, and returns true. Raises an error if the claim is no longer current.
 CREATE FUNCTION oncekey.complete(
     claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
 ) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
@@ -140,7 +146,7 @@ BEGIN
     ELSIF allow_empty IS NULL THEN
         PERFORM oncekey._reject('allow_empty', 'true or false');
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
-        NULL; -- The other checks concern a gateway's claim.
+        NULL; -- The checks below apply only to a claim that a gateway made.
     ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
         PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
     ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
@@ -155,7 +161,8 @@ BEGIN
 END
 $$;
 
--- Like `complete`, for a body that is text. Passing text as `bytea` would interpret its backslashes.
+-- Like `complete`, for a text body, which is stored as UTF-8. A cast from text to `bytea` would instead treat
+-- backslashes as escapes.
 CREATE FUNCTION oncekey.complete_text(
     claim text, status integer, headers jsonb, body text, allow_empty boolean DEFAULT false
 ) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -164,9 +171,11 @@ BEGIN
 END
 $$;
 
--- Ends a claim with any outcome: `completed`, `failed`, `unknown` or `released`. Returns false if the claim
--- is no longer current. For a leased claim, the call can be repeated if its commit was not acknowledged. It
--- then returns true, except for `released`, which leaves no record to recognize.
+-- Ends a claim with any outcome: `completed`, `failed`, `unknown` or `released`. Returns false if the claim is no
+-- longer current.
+--
+-- For a leased claim, the call can be repeated if its commit was not acknowledged. The repeated call finds the same
+-- outcome and returns true. A repeated `released` returns false, because the first call deleted the record.
 CREATE FUNCTION oncekey.finish(
     claim text, outcome text, status integer DEFAULT NULL, headers jsonb DEFAULT '{}', body bytea DEFAULT NULL,
     cause text DEFAULT 'unspecified'
@@ -205,8 +214,8 @@ BEGIN
 END
 $$;
 
--- Gives up a claim, so that any request can use the key, and returns true. For a gateway's claim it does
--- nothing and returns false, because the gateway goes by the response's status.
+-- Deletes the record of a claim, so that any request can use the key, and returns true. For a claim that a gateway
+-- made, it does nothing and returns false. The gateway decides from the status of the response whether to release.
 CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

@@ -1,4 +1,4 @@
--- The stored form of a response's head.
+-- The functions that encode and decode the stored head of a response, which holds its status and headers.
 
 -- Converts a JSON object of headers to `name:value` lines, without the headers that are never recorded
 -- and those in `dropped`.
@@ -20,7 +20,7 @@ BEGIN
             PERFORM oncekey._reject('headers', 'an object of HTTP header names and strings or arrays of strings '
                 'without control characters, but it has the invalid header ' || to_json(header.name)::text);
         END IF;
-        -- The gateway omits the same headers from the responses that it records.
+        -- Skip the headers that are never recorded. The gateway omits the same headers when it records a response.
         CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
             OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
                 'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
@@ -38,8 +38,8 @@ CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body byt
     SELECT convert_to(concat('1 ', status, CASE WHEN body IS NULL THEN E' not-stored\n' ELSE E' stored\n' END, header_lines, E'\n'), 'UTF8')
 $$;
 
--- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. An operator's
--- response may have trailers after the empty line, which are left out.
+-- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. A response that an
+-- operator supplied may have trailers after the empty line, and those are left out.
 CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb LANGUAGE plpgsql AS $$
 BEGIN
     RETURN (

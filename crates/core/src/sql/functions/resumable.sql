@@ -1,7 +1,10 @@
 -- The Python package's resumable operations and their steps (protocol rules Q3 and Q4).
 
--- Claims a resumable operation whose outcome is unknown. The result is `claimed`, `unknown` if the operation
--- may not run again, or `in_progress` if the record is no longer unknown.
+-- Claims a resumable operation again, after an attempt has left its outcome unknown. The result is one of:
+--
+-- - `claimed`: the caller may run the next attempt.
+-- - `unknown`: the operation may not run again, for example because `retry_window` has passed.
+-- - `in_progress`: the record is no longer unknown, or another transaction is using it.
 CREATE FUNCTION oncekey._resume(
     operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(),
     retry_window interval DEFAULT '23 hours', OUT result text, OUT claim text, OUT first_token uuid
@@ -38,13 +41,14 @@ BEGIN
 
     found_result := oncekey._result(existing, fingerprint, started);
     IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.first_token IS NOT NULL THEN
-        -- The caller never learned that its claim was committed. The standbys may not have it yet.
+        -- The caller is repeating its own claim, whose commit was not acknowledged. Grant it again, and make this
+        -- commit wait for the standbys, which may not have the claim yet.
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
         RETURN;
-    ELSIF existing.first_token IS NULL -- The first attempt never promised that its work is safe to repeat.
+    ELSIF existing.first_token IS NULL -- The first attempt did not declare the operation resumable.
         OR existing.created_at + retry_window <= started
-        OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
+        OR existing.token = uuid_send(token) -- This is a delayed repeat of a claim whose attempt has ended.
     THEN
         result := 'unknown';
         RETURN;
@@ -65,8 +69,8 @@ BEGIN
 END
 $$;
 
--- Like `_complete_raw`, for the success of any attempt of a resumable operation, even if a later one has begun.
--- Returns false if the operation that began with `first_token` has ended.
+-- Like `_complete_raw`, but records the success of any attempt of a resumable operation, even if a later attempt has
+-- begun. `first_token` identifies the operation. Returns false if that operation has already ended.
 CREATE FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -78,13 +82,14 @@ BEGIN
     END IF;
     SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.first_token = first_token AND k.state IN ('processing', 'unknown') FOR UPDATE;
-    -- A random token matches no record, but the other arguments are still checked.
+    -- If the operation has ended, pass a random token. `_complete_raw` then checks the arguments and returns false.
     RETURN oncekey._complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
 END
 $$;
 
--- Has sweeps delete the record `step_id` once that of `operation_id` is gone. If this database does not show the
--- operation, the step is kept for `fallback_ttl` first. Returns false unless the transaction has claimed the step.
+-- Links the record of a step to its operation, so that sweeps delete the step once the record of the operation is gone.
+-- If this database has no visible record of the operation, the step is kept for at least `fallback_ttl`. Returns false
+-- unless the current transaction has claimed the step.
 CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -109,14 +114,16 @@ BEGIN
 END
 $$;
 
--- Deletes up to `batch_size` steps whose operation is gone, and returns how many. The others are checked again later.
+-- Deletes up to `batch_size` steps whose operation has no record any more, and returns their number. Steps whose
+-- operation still has a record are scheduled for another check.
 CREATE FUNCTION oncekey._sweep_steps(batch_size integer, at timestamptz) RETURNS integer LANGUAGE plpgsql AS $$
 DECLARE
     due uuid[] := ARRAY(SELECT id FROM oncekey.idempotency_steps WHERE check_at <= at
         ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
     orphans uuid[];
 BEGIN
-    -- An operation that is still open can complete now, and then expires one `ttl` later.
+    -- Check again when the operation expires, or after one `ttl` if that is sooner. An operation that is still open
+    -- could complete now, and would then expire after one `ttl`.
     UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
     FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
     orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s

@@ -1,7 +1,9 @@
 -- Finding and resolving operations whose outcome is in doubt (protocol rule Q6).
 
--- Returns whether an operator should hear of a record at the time `at`. A retry is expected to finish a resumable
--- operation, so that gets 15 minutes. It then counts during later attempts too, or constant retries would hide it.
+-- Returns whether a record should be reported to an operator at the time `at`, because its outcome is unknown.
+--
+-- A resumable operation is reported only 15 minutes after its first claim, because a retry usually finishes it. From
+-- then on, it is also reported while a later attempt runs. Otherwise constant retries would hide it.
 CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean
 LANGUAGE sql STABLE AS $$
     SELECT (k.first_token IS NULL OR k.created_at + interval '15 minutes' <= at) AND CASE oncekey._state(k, at)
@@ -10,8 +12,8 @@ LANGUAGE sql STABLE AS $$
         ELSE false END
 $$;
 
--- Returns a page of a namespace's unknown operations, and with `include_errors` also those with a recorded 5xx, in the
--- order of their latest attempts. `after` is the last `claim_no` of the previous page.
+-- Returns a page of the unknown operations in a namespace, ordered by their latest claims. With `include_errors`, it
+-- also returns operations with a recorded 5xx. To get the next page, pass the last `claim_no` as `after`.
 CREATE FUNCTION oncekey.list_unknown(
     namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL,
     include_errors boolean DEFAULT false
@@ -22,7 +24,7 @@ CREATE FUNCTION oncekey.list_unknown(
 #variable_conflict use_variable
 DECLARE
     checked timestamptz := clock_timestamp();
-    -- Copied records have negative numbers.
+    -- The first page starts below zero, because records from `oncekey copy` have a negative `claim_no`.
     first_no bigint := coalesce(after + 1, -9223372036854775807);
 BEGIN
     IF namespace IS NULL THEN
@@ -32,8 +34,9 @@ BEGIN
     ELSIF include_errors IS NULL THEN
         PERFORM oncekey._reject('include_errors', 'true or false');
     END IF;
-    -- Each branch has its own index. The second finds the passed leases that no sweep has marked. The third reads all
-    -- finished records, because an index of errors would slow down every request.
+    -- The three branches each use one index. They find records marked as unknown, passed leases that no sweep has
+    -- marked yet, and recorded 5xx responses. The last branch scans the finished records, because an index of errors
+    -- would slow down every request.
     RETURN QUERY (
         SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
             k.expires_at, NULL::integer, NULL::timestamptz, false
@@ -59,8 +62,9 @@ BEGIN
 END
 $$;
 
--- Gives an unknown operation or a recorded 5xx the outcome `completed` or `failed`, like `AdminAction::Resolve`.
--- Returns false if it has had another attempt or outcome since `list_unknown` returned `claim_no` and `recorded_at`.
+-- Resolves an unknown operation or a recorded 5xx as `completed` or `failed`, like `AdminAction::Resolve` in Rust. Pass
+-- the `claim_no` and `recorded_at` that `list_unknown` returned. Returns false, and changes nothing, if the operation
+-- has had another attempt or outcome since then.
 CREATE FUNCTION oncekey.resolve(
     operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL,
     headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default', recorded_at timestamptz DEFAULT NULL
@@ -98,8 +102,8 @@ BEGIN
         head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
     END IF;
 
-    -- If another transaction changes the record first, the conditions are checked again, or the statement fails.
-    -- `failed` keeps the token, so that a late success can still prevent a second execution.
+    -- A concurrent change is never overwritten: PostgreSQL checks the WHERE clause again, or raises a serialization
+    -- failure. `failed` keeps the token, so that a late success can still be recorded and prevent a second execution.
     UPDATE oncekey.idempotency_keys AS k
     SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
         token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
@@ -113,11 +117,12 @@ BEGIN
     IF NOT FOUND THEN
         RETURN false;
     ELSIF is_committed AND outcome = 'failed' THEN
-        -- The error undoes the update.
+        -- Raising this error rolls back the UPDATE above.
         PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
             'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
     END IF;
-    -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
+    -- Write the audit entry in the format of `AuditEntry::encode`. Its time must equal `completed_at`. That shows that
+    -- the record has not changed since this resolution, so that an operator can still correct it.
     INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
     VALUES (finished, operation_id, namespace, jsonb_build_object(
         'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
@@ -128,10 +133,11 @@ BEGIN
 END
 $$;
 
--- Returns up to `batch_size` operations of a namespace that need an operator, and marks them, so that no other
--- call returns them. It neither depends on sweeps nor waits for other transactions.
+-- Returns up to `batch_size` operations of a namespace that need an operator, and marks them as reported, so that no
+-- other call returns them. It does not depend on sweeps, and never waits for another transaction.
 --
--- Only a plain index scan marks the entries of finished claims as dead. A bitmap scan would read them all each time.
+-- Bitmap scans are disabled, because only a plain index scan marks the index entries of finished claims as dead. A
+-- bitmap scan would read all those entries again in every call.
 CREATE FUNCTION oncekey._report_unknown(namespace text, batch_size integer DEFAULT 100)
 RETURNS TABLE (operation_id uuid, route text, cause text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -146,7 +152,8 @@ BEGIN
     ELSIF (batch_size >= 1) IS NOT TRUE THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
-    -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
+    -- Read `processing` records before `unknown` ones. In the opposite order, both statements would miss a record that
+    -- a sweep marks as unknown between them.
     due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.reported IS NULL
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
