@@ -99,7 +99,8 @@ impl Engine {
 
     /// Returns whether the claim of `attempt` is in this engine's store.
     ///
-    /// Another engine may use the same database through its own connections, so this looks for the claim's token.
+    /// If another engine made the claim, this reads the record and compares the token, because two engines can use the
+    /// same database through separate connections.
     pub(crate) async fn has_claim_of(&self, attempt: &Attempt) -> Result<bool, StoreError> {
         if Arc::ptr_eq(&attempt.lease, &self.node.lease) {
             return Ok(true);
@@ -115,8 +116,8 @@ impl Engine {
         self.run_with_id(call).map(|(_, result)| result)
     }
 
-    /// Like [`run`](Self::run), and also returns the ID of the call's record. After a redirect, that is not
-    /// the ID of the call's identity.
+    /// Like [`run`](Self::run), and also returns the ID of the record that answered the call. If the call followed a
+    /// redirect, that is a later record of the key, so the ID differs from `call.identity.id()`.
     pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (OperationId, CallResult)> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
         let mut call = Box::new(call);
@@ -140,7 +141,7 @@ impl Engine {
         let arrived = Instant::now();
         let mut follower = None;
         let guard = loop {
-            // The cache has no redirects, so its reply is final.
+            // A cached reply is final. Redirects are never cached, so the call cannot belong to a later record.
             if let Some(reply) = self.node.cache.reply_to(&call, self.node.clock.elapsed()) {
                 return (reply.into(), None);
             }
@@ -178,8 +179,9 @@ impl Engine {
         // Boxed early because spawning would copy this large future several times.
         let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call).await });
         self.node.executions.spawn(leader);
-        // `response_timeout` counts from the claim, so that `in-progress` means that there is a record to poll. The
-        // leader limits the steps before that. A request that fails open has no claim, and waits for its response.
+        // Start counting `response_timeout` only once the claim is granted, so that a client that gets `in-progress`
+        // has a record to poll. The steps before the claim have their own time limits in the leader. A request that
+        // fails open never has a claim, so it waits for its response.
         let result = match time_limit {
             None => receiver.await,
             Some(time_limit) => tokio::select! {
@@ -194,7 +196,7 @@ impl Engine {
                 }
             },
         };
-        // A closed channel means that the leader panicked. Its claim is marked unknown.
+        // The channel closes without a result if the leader panicked. Dropping the leader ends its claim.
         result.unwrap_or((Reply::Unknown { recoverable }.into(), None))
     }
 
@@ -220,8 +222,9 @@ impl Engine {
         }
     }
 
-    /// Marks a transactional attempt whose claim has expired as failed, as the next sweep would, and returns the
-    /// record afterwards. The attempt can then no longer commit, unless it already has.
+    /// Marks a transactional attempt whose claim has expired as `failed`, as the next sweep would, and returns the
+    /// resulting record. The application can then no longer commit. If it has already committed, the record stays
+    /// `completed`.
     pub(crate) async fn end_abandoned(&self, record: &Record) -> Result<Option<RecordSnapshot>, StoreError> {
         let (node, id) = (&self.node, record.identity.id());
         let write = node.store.finish(id, record.token, Outcome { event: Event::Fail, response: None });

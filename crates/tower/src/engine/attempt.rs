@@ -47,13 +47,14 @@ pub struct Attempt {
     #[doc(hidden)]
     pub policy: Arc<Policy>,
     pub(crate) identity: Identity,
-    /// The ID of the key's first record, which differs from `id` after a redirect. The HTTP layer sets it.
+    /// The ID of the key's first record. It differs from `id` if this request followed a redirect. The HTTP layer sets
+    /// it.
     pub(crate) first_id: Option<OperationId>,
     pub(super) token: Token,
     pub(super) lease: Arc<Lease>,
     pub(super) flight: Weak<Flight>,
-    /// This node's elapsed time just before the last heartbeat that preceded the claim. The claim is
-    /// valid for one lease period from then.
+    /// This node's elapsed time just before its last successful heartbeat before the claim. For one lease period from
+    /// then, the claim is known to be valid without asking the store.
     pub(super) heartbeat_at: Duration,
     /// For a webhook, the hash of the request's body, which is recorded with the response.
     pub(crate) request_digest: Option<Arc<str>>,
@@ -98,8 +99,8 @@ impl Attempt {
     /// Checks that this attempt may still execute. Call it immediately before sending the first
     /// byte. It can be called more than once.
     ///
-    /// The check passes if the claim was confirmed less than one lease ago, counting time in
-    /// suspend. Otherwise it revalidates the claim with the store.
+    /// The check passes at once if the claim was confirmed less than one lease period ago, including any time for which
+    /// the machine was suspended. Otherwise it asks the store whether the claim is still valid.
     ///
     /// The result holds for the remainder of the lease. If the process pauses for longer before
     /// sending, other nodes see the outcome as unknown. Under `on_unknown = "hold"`, they do not
@@ -115,9 +116,11 @@ impl Attempt {
         Ok(())
     }
 
-    /// Renews the lease before reading the record, so that a claim found valid stays valid for a full
-    /// lease. An expired claim is unsafe under any policy, because an operator or a node with a newer
-    /// policy can take it over.
+    /// Asks the store whether the claim is still valid. It renews the lease before it reads the record, so that a valid
+    /// claim stays valid for a full lease period.
+    ///
+    /// An expired claim is rejected whatever `on_unknown` says, because an operator or a node with newer settings could
+    /// let the operation run a second time.
     async fn revalidate(&self) -> Result<(), NotExecuted> {
         let Lease { store, clock, owner, duration, .. } = &*self.lease;
         let requested_at = clock.elapsed();
@@ -126,7 +129,8 @@ impl Attempt {
             store.get(self.id).await
         };
         match tokio::time::timeout(*duration, renew_and_read).await {
-            // The process can also be paused during the read, so measure freshness from its start.
+            // Trust the result only if the store calls began less than one lease period ago. The process may have been
+            // paused while they ran.
             Ok(Ok(found)) if self.lease.is_recent(requested_at) => {
                 let is_valid = found.is_some_and(|found| found.record.token == self.token && is_running(&found));
                 is_valid

@@ -1,4 +1,4 @@
-//! The delays between looks for a commit.
+//! The delays between reads of a record, while the engine waits for the application to commit.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ const MAX_DELAY: Duration = Duration::from_millis(200);
 /// Keeps the multiplier from overflowing. The delay reaches its maximum with fewer doublings.
 const MAX_DOUBLINGS: u32 = 16;
 
-/// Returns the delay before the next look for a commit, after `tries` looks have found none. It is a random
-/// 50–100% of a time that doubles with each look.
+/// Returns the delay before the next read, after `tries` reads have found no commit. The delay is a random 50–100% of a
+/// limit that doubles with each read, up to [`MAX_DELAY`].
 pub(super) fn contention(tries: u32) -> Duration {
     let max = INITIAL_DELAY.saturating_mul(2_u32.pow(tries.min(MAX_DOUBLINGS))).min(MAX_DELAY);
 

@@ -49,8 +49,9 @@ impl Call {
         timing.unknown_ttl = FOREVER.min(timing.unknown_ttl);
     }
 
-    /// Returns whether the request matches `stored`. Each fingerprint keeps the settings with which it
-    /// was computed, its *recipe*, so changing a route's settings never makes a retry look different.
+    /// Returns whether this is the same request as the one with the fingerprint `stored`. If `stored` was computed with
+    /// other settings (another *recipe*), the request is hashed again with those. Otherwise a change to the route's
+    /// settings would make a retry look like a different request.
     pub(super) fn matches(&self, stored: &Fingerprint) -> bool {
         if self.fingerprint.recipe() == stored.recipe() {
             self.fingerprint == *stored
@@ -66,8 +67,10 @@ pub trait Handler: Send + Sync {
     /// Computes the request's fingerprint under an existing record's recipe.
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint;
 
-    /// Returns whether this is the request for the location of the last of `redirects`, the key's first records.
-    /// It must not repeat the request of any of them, because it executes in the next record.
+    /// Returns whether this request follows the last of `redirects`, which are the key's records so far.
+    ///
+    /// After `true`, the request executes in the key's next record. So this must return `false` for a retry of any
+    /// request that was redirected, or that request would execute twice.
     fn follows(&self, _redirects: &[RecordSnapshot]) -> bool {
         false
     }
@@ -93,7 +96,7 @@ pub struct AttemptResponse {
 pub struct Classified {
     /// The response to record and replay.
     pub response: Arc<RecordedResponse>,
-    /// The class that follows from its status, or that the handler declared.
+    /// The outcome that the response stands for, derived from its status or declared by the handler.
     pub class: ResponseClass,
     /// Whether the response is a success or the handler declared its `class`. If an earlier
     /// attempt has an unknown outcome, only such a response takes the record out of `unknown`.
@@ -129,5 +132,6 @@ impl From<Reply> for CallResult {
     }
 }
 
-/// A call's result, and the call itself if the record gave it a reply without using its handler.
+/// A call's result. If the handler was not used, the call may be handed back too, so that it can continue in the key's
+/// next record after a redirect.
 pub(super) type Answer = (CallResult, Option<Box<Call>>);

@@ -15,7 +15,7 @@ use super::reply::Reply;
 /// The facts about a call that affect its [`Decision`].
 #[derive(Clone, Copy)]
 pub(super) struct DecisionContext {
-    /// Whether the record belongs to this request.
+    /// Whether the request matches the record's fingerprint.
     pub(super) is_same_request: bool,
     /// Whether the time in the snapshot may be used to expire the record.
     pub(super) trust_clock: bool,
@@ -37,8 +37,8 @@ pub(super) enum Decision {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Reclaim {
     pub(super) expected: ExpectedRecord,
-    /// Why an earlier attempt may have taken effect. The claim carries it, or a failed retry would turn
-    /// an `unknown` record into a `failed` one.
+    /// Why an earlier attempt may have taken effect. The new claim keeps this cause. Otherwise a retry that fails would
+    /// turn an `unknown` record into a `failed` one.
     pub(super) cause: Option<Cause>,
     /// The time since the operation's first claim, when the record was read.
     pub(super) age: Duration,
@@ -46,7 +46,7 @@ pub(super) struct Reclaim {
 
 /// Returns whether a live owner is executing the record.
 pub(super) fn is_running(found: &RecordSnapshot) -> bool {
-    // A running record never expires, so the clock need not be trusted.
+    // Whether the clock is trusted makes no difference here, because a running record never expires.
     effective_state(&found.record, found.now, found.owner_alive, false) == EffectiveState::Processing
 }
 
@@ -58,8 +58,9 @@ pub(super) fn completed_response(found: RecordSnapshot, fingerprint: &Fingerprin
 
 /// Chooses the next action for a call that found a record. Does no I/O, clock reads or logging.
 ///
-/// The order of the checks matters. An expired record is replaced even if it is unreadable, an
-/// unreadable record is never compared, and a different request learns nothing about the record.
+/// The order of the checks matters. Expiry comes first, so that an expired record is replaced even if it is unreadable.
+/// Readability is next, because an encrypted fingerprint cannot be compared. The fingerprint comes before the state, so
+/// that a different request learns nothing about the record.
 pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Policy) -> Decision {
     use EffectiveState::{Abandoned, Absent, Completed, Failed, Processing, Unknown};
 
@@ -82,10 +83,10 @@ pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Polic
         (Completed, Some(response)) => replay(response),
         (Completed, None) => Decision::Reply(Reply::Unreadable),
 
-        // Waiters share the failed response. Later calls execute again.
+        // A call that waited for the failed attempt gets its response. A call that arrives later executes again.
         (Failed, Some(response)) if cx.waited => replay(response),
-        // Both are safe to execute again, whatever `on_unknown` says. An abandoned transaction has not
-        // committed, and it no longer can once the new claim replaces its token.
+        // Failed and abandoned attempts are safe to repeat, whatever `on_unknown` says. An abandoned transaction has
+        // not committed, and cannot commit once the new claim has replaced its token.
         (Failed | Abandoned, _) => reclaim,
 
         (Processing, _) => Decision::WaitForOwner,

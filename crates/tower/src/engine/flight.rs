@@ -26,14 +26,15 @@ pub(super) enum Phase {
     RunningElsewhere,
     /// The request is running without a claim.
     FailingOpen,
-    /// The leader has finished. Without a reply, the followers must start again.
+    /// The leader has finished. If it left no reply, the followers join a new flight, and one of them leads.
     Ended(Option<Reply>),
 }
 
 /// The concurrent calls for one record.
 pub(super) struct Flight {
     pub(super) id: OperationId,
-    /// The fingerprint is the one that followers must match: the leader's, or the record's.
+    /// The leader's phase, and the fingerprint that followers must match. That is the leader's fingerprint at first,
+    /// and the record's once the leader has found a matching record.
     state: Mutex<(Phase, Fingerprint)>,
     changed: Notify,
 }
@@ -105,7 +106,8 @@ impl Flights {
         }
     }
 
-    /// Returns whether the record has a leader that is not just waiting for another claim.
+    /// Returns whether this node may be using a claim on the record. That is the case if the record has a flight whose
+    /// leader is not just waiting for another node.
     pub(super) fn may_hold_claim(&self, id: OperationId) -> bool {
         self.0.lock().get(&id).is_some_and(|flight| !matches!(flight.state.lock().0, Phase::RunningElsewhere))
     }
@@ -132,7 +134,8 @@ impl LeaderGuard {
 
 impl Drop for LeaderGuard {
     fn drop(&mut self) {
-        // Remove the flight first. New calls then go to the store, which already has the outcome.
+        // Remove the flight before waking the followers, so that no call joins a flight that has ended. New calls start
+        // a new flight, which asks the store.
         self.flights.0.lock().remove(&self.flight.id);
         self.flight.set_phase(Phase::Ended(self.reply.take()));
     }

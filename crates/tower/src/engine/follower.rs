@@ -19,7 +19,8 @@ const FIRST_COMMIT_CHECK_DELAY: Duration = Duration::from_millis(100);
 
 const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
 
-/// The state of a waiting call. It lasts across leaders, so that the call keeps its slot and deadline.
+/// The state of a waiting call. The call keeps this state if it has to join a new flight, so that it keeps its waiter
+/// slot and its deadline.
 pub(super) struct Follower<'a> {
     node: &'a Node,
     call: &'a Call,
@@ -35,7 +36,8 @@ impl<'a> Follower<'a> {
         Self { node, call, arrived, slot: None, timer: None, has_waited: false }
     }
 
-    /// Returns the call's reply, or `None` if the flight ended without one for it.
+    /// Waits for the leader, and returns the call's reply. Returns `None` if the flight ended without a reply for this
+    /// call, which must then join a new flight.
     pub(super) async fn wait(&mut self, flight: &Flight) -> Option<Reply> {
         let span = spans::wait(&Span::current(), flight.id);
         let reply = self.follow(flight).instrument(span.clone()).await;
@@ -43,8 +45,10 @@ impl<'a> Follower<'a> {
         reply
     }
 
-    /// Returns when the call stops waiting. With `response_timeout`, it waits for the leader's claim, as the first
-    /// request does. It would otherwise send its client to poll a record that may never exist.
+    /// Returns the time at which the call stops waiting.
+    ///
+    /// On a route with `response_timeout`, a longer limit applies while the leader is still claiming. Otherwise the
+    /// call could reply `in-progress`, and send its client to poll a record that may never exist.
     fn deadline(&self, phase: &Phase) -> Instant {
         let timing = &self.call.policy.timing;
         let awaits_claim = timing.response_timeout.is_some() && matches!(phase, Phase::Claiming);
@@ -61,8 +65,8 @@ impl<'a> Follower<'a> {
             let is_same_request = self.call.matches(&fingerprint);
             match phase {
                 Phase::Ended(reply) => return reply.filter(|_| is_same_request),
-                // A call that differs from the leader is not rejected yet. The record may have been
-                // fingerprinted with older settings, under which the call matches.
+                // While the leader is claiming, do not reject a call whose fingerprint differs from the leader's. The
+                // store may have a record with older fingerprint settings, under which the call matches.
                 Phase::Claiming => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
@@ -77,7 +81,8 @@ impl<'a> Follower<'a> {
             }
             self.timer.get_or_insert_with(|| timers.start_wait());
 
-            // An application can commit its response long before its attempt ends.
+            // On a transactional route, wake up at intervals to look for a commit. The application can commit its
+            // response long before the leader's attempt ends.
             let checks_commit = policy.transactional && is_same_request;
             let wake_at = if checks_commit { deadline.min(Instant::now() + check_delay) } else { deadline };
             let changed = timeout_at(wake_at, changed);

@@ -11,7 +11,7 @@ use super::flight::Flights;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Generous, because the query may have to wait for a long sweep.
+/// The time limit for reading the gauges. It is generous, because the query may have to wait for a long sweep.
 const QUERY_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Registers the gauges, and returns the task that updates them. They retain their last values while the

@@ -1,8 +1,9 @@
-//! Ends claims that reach the store after their owner has moved on (protocol rule D2).
+//! Ends claims that reach the store after their node has given up on them or finished with them (protocol rule D2).
 //!
-//! An unacknowledged claim may still be in a proxy or a socket buffer. It can arrive after the write
-//! that was meant to end it, or after its record was released or purged. The owner's heartbeat would
-//! then keep it valid although nothing executes, so the owner keeps checking for it.
+//! A claim write that was not acknowledged may still be in a proxy or a socket buffer. It can arrive after the write
+//! that was meant to end the claim, or after the record was released or purged. The node's heartbeat would then keep
+//! the claim valid and block retries, although nothing executes. So the node *watches* such a claim: it reads the
+//! record at intervals, and ends the claim if it appears.
 
 use std::time::Duration;
 
@@ -30,7 +31,8 @@ pub(super) struct LateClaim {
     token: Token,
     /// The event that ends the claim once it has arrived.
     cleanup: Event,
-    /// When the outcome was written, if it left a record that must be kept.
+    /// The store's time when the attempt's outcome was written. A record that was created before then is the real one
+    /// and must be kept. With `None`, any open record with the token is a late copy.
     recorded_at: Option<Timestamp>,
 }
 
@@ -40,12 +42,13 @@ impl LateClaim {
         Self { id, token, cleanup, recorded_at: None }
     }
 
-    /// Describes a claim that ended with `event` at the store time `at`. Returns `None` if the
-    /// operation may have taken effect and `at` is unknown. Without that time, the real record
-    /// could be mistaken for a late copy and deleted.
+    /// Describes a claim whose attempt ended with `event` at the store time `at`.
+    ///
+    /// Returns `None`, so that the claim is not watched, if the operation may have taken effect and `at` is unknown.
+    /// Without that time, the real record could be mistaken for a late copy and deleted.
     pub(super) fn finished(id: OperationId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
-        // After `Release` or `Fail`, a retry may execute anyway, so deleting the wrong record cannot
-        // cause an extra execution. Those two events therefore do not need the time.
+        // `Release` and `Fail` do not need the time. After them a retry may execute anyway, so deleting the real record
+        // by mistake cannot cause an extra execution.
         let recorded_at = match event {
             Event::Release => None,
             Event::Fail => at,
@@ -74,7 +77,8 @@ impl LateClaims {
         Self { store, watched: Mutex::default() }
     }
 
-    /// Watches a claim. It stays on the list after it is found, because there may be several copies.
+    /// Adds a claim to the watch list. The claim stays on the list even after a late copy has been ended, because more
+    /// copies may arrive.
     pub(super) fn watch(&self, claim: LateClaim) {
         let mut watched = self.watched.lock();
         if watched.len() < MAX_WATCHED {
@@ -84,7 +88,7 @@ impl LateClaims {
         }
     }
 
-    /// Returns whether the record is a watched claim, which the next check will end.
+    /// Returns whether the record is a late copy of a watched claim, which the next check will end.
     pub(super) fn will_end(&self, record: &Record) -> bool {
         self.watched.lock().iter().any(|(_, claim)| claim.has_arrived(record))
     }

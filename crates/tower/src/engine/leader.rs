@@ -38,10 +38,11 @@ use crate::body::ResponseBody;
 use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
-/// How long a poll of another node's record may take before the leader checks on its caller.
+/// The time limit for one poll of a record that another node owns. After it, the leader checks whether its caller is
+/// still waiting.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The pause after a failed poll, or before a claim that the store has just refused.
+/// The pause after a failed poll, and before another try to replace a record that the store refused to replace.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(super) struct Leader<'a> {
@@ -52,18 +53,20 @@ pub(super) struct Leader<'a> {
     caller: Caller,
     /// The upstream's response, until it is sent to the caller.
     original: Option<Box<Response<ResponseBody>>>,
-    /// Whether the leader has seen that the operation may have run. It then never fails open.
+    /// Whether the leader has seen a sign that the operation may have run. If so, it never fails open, because
+    /// forwarding the request could execute the operation twice.
     may_have_run: bool,
 }
 
-/// The call that the leader works for.
+/// The call that started this flight, and the channel for its result.
 pub(super) struct Caller {
     /// `None` once the result is sent.
     pub(super) sender: Option<oneshot::Sender<Answer>>,
     pub(super) arrived: Instant,
     /// Whether the call has waited for an execution of its operation.
     pub(super) has_waited: bool,
-    /// Whether the call has followed another leader, which may have executed the operation unobserved.
+    /// Whether the call was a follower in an earlier flight. That flight's leader may have executed the operation, even
+    /// if this call did not see it running.
     pub(super) has_followed: bool,
     /// The request's span, which is the parent of the leader's spans.
     pub(super) span: Span,
@@ -74,7 +77,8 @@ impl Caller {
         self.sender.as_ref().is_some_and(|sender| !sender.is_closed())
     }
 
-    /// Sends at most one result. A closed receiver is fine, because a retry reads the record.
+    /// Sends the result, unless one was already sent. It is no error if the caller has gone, because its retry will
+    /// read the record.
     fn send(&mut self, answer: Answer) {
         if let Some(sender) = self.sender.take() {
             let _ = sender.send(answer);
@@ -82,7 +86,7 @@ impl Caller {
     }
 }
 
-/// A record, and this node's elapsed time from before it was read.
+/// A record that was read from the store, and this node's elapsed time just before the read.
 struct Found {
     snapshot: Box<RecordSnapshot>,
     requested_at: Duration,
@@ -92,7 +96,8 @@ struct Found {
 struct Grant<'a> {
     claim: OpenClaim<'a>,
     granted: Granted,
-    /// This node's elapsed time from before the claim, and from before the heartbeat that preceded it.
+    /// This node's elapsed time just before the claim was requested. `heartbeat_at` is the elapsed time just before the
+    /// last successful heartbeat before that.
     requested_at: Duration,
     heartbeat_at: Duration,
     _permit: FairPermit,
@@ -104,7 +109,8 @@ impl<'a> Leader<'a> {
         Self { node, guard, id, policy, caller, original: None, may_have_run }
     }
 
-    /// Drives the flight to its end. Must run in a task that callers cannot cancel.
+    /// Claims, executes and records the operation, and then answers the followers and the caller. Must run in its own
+    /// task, so that a caller that disconnects cannot cancel it.
     pub(super) async fn run(mut self, call: Box<Call>) {
         let mut result = None;
         let mut unused = None;
@@ -121,8 +127,8 @@ impl<'a> Leader<'a> {
             }
         };
         let result = result.unwrap_or_else(|| self.result_for_caller(&replies));
-        // End the flight before replying. After a released key, the client may send a different
-        // request at once, which would be rejected if it joined this flight.
+        // End the flight before replying to the caller. If the key was released, the client may at once send a
+        // different request with it. That request would be rejected as a reuse if it joined this flight.
         self.guard.finish(replies.is_shared.then_some(replies.reply));
         self.caller.send((result, unused));
     }
@@ -130,7 +136,8 @@ impl<'a> Leader<'a> {
     fn result_for_caller(&mut self, replies: &Replies) -> CallResult {
         match (self.original.take(), replies.original) {
             (Some(original), Some(class)) => CallResult::Executed { original, class },
-            // The claim could not be revalidated, which is not the upstream's fault.
+            // If the store is out of service, report that. The request was probably not sent because the claim could
+            // not be revalidated, and `NotExecuted` would blame the upstream.
             _ if matches!(replies.reply, Reply::NotExecuted) && self.node.store.is_out_of_service() => {
                 Reply::StoreUnavailable.into()
             }
@@ -147,13 +154,15 @@ impl<'a> Leader<'a> {
 
 /// # Claiming
 ///
-/// An `Err` ends the flight without an execution.
+/// In these methods, an `Err` holds the replies with which the flight ends, without executing the request.
 impl<'a> Leader<'a> {
-    /// Asks for a claim until it is granted or the record provides a reply. Every further round means that
-    /// another node has changed the record, and the caller's wait limits their number.
+    /// Asks the store for a claim, until the claim is granted or the existing record provides a reply.
+    ///
+    /// The loop repeats to replace a record, or after waiting for another node. It cannot run forever, because each
+    /// wait and each refused replacement checks that the caller is still waiting.
     async fn acquire(&mut self, call: &Call) -> Result<Grant<'a>, Replies> {
         if self.node.store.is_out_of_service() {
-            // The store that replaced this one may have a record of the operation.
+            // Never fail open here. The store that replaced this one may have a record of the operation.
             self.may_have_run = true;
             return Err(Replies::shared(Reply::StoreUnavailable));
         }
@@ -175,7 +184,8 @@ impl<'a> Leader<'a> {
                 Claimed::Exists(snapshot) => {
                     found_at = requested_at;
                     let found = Found { snapshot, requested_at };
-                    // Give the permit back first, because this call may now wait for another node's execution.
+                    // Give the execution permit back first, because this call may now wait for another node's
+                    // execution.
                     drop(permit);
                     replaces = Box::pin(self.on_existing(call, &found, replaces.is_some())).await?;
                 }
@@ -214,12 +224,14 @@ impl<'a> Leader<'a> {
             cause,
             transactional: self.policy.transactional,
         });
-        // This event ends the claim if it is written but never executed.
+        // Choose how the claim ends if it is written but the request is never executed. The record becomes `failed`, or
+        // `unknown` again if an earlier attempt may have taken effect.
         let cleanup = cause.map_or(Event::Fail, Event::Revert);
         let span = spans::claim(&self.caller.span, self.id);
         let result = pin!(node.writer.claim(claim, cleanup)).instrument(span.clone()).await;
         spans::on_claim(&span, &result);
-        // A retried record keeps its original fingerprint.
+        // Followers must match the record's fingerprint. A new record gets this call's fingerprint. A record that is
+        // retried keeps its original fingerprint, which `decide` has already given to the flight.
         if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
             self.guard.flight.set_fingerprint(&call.fingerprint);
         }
@@ -232,7 +244,8 @@ impl<'a> Leader<'a> {
         })
     }
 
-    /// Waits for an execution permit. It reads the record first, because a replay must not wait for one.
+    /// Waits for an execution permit, when none was free. It first reads the record, so that a call that only needs a
+    /// replay is answered without waiting.
     async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
         let deadline = Instant::now() + OVERLOAD_TIMEOUT;
         if let Ok(Ok(Some(found))) = timeout_at(deadline, self.read()).await {
@@ -241,19 +254,22 @@ impl<'a> Leader<'a> {
         if timeout_at(deadline, permit.grow(1)).await != Ok(true) {
             return Err(Replies::shared(Reply::Overloaded));
         }
-        // Do not claim for a caller that has disconnected during the wait. It will retry.
+        // Do not claim if the caller disconnected during the wait. Nothing has run, and the client will retry.
         if self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::Overloaded)) }
     }
 
-    /// Acts on the record that prevented a claim. Returns what the next claim replaces. `was_refused` means
-    /// that the last claim already tried to replace a record.
+    /// Handles the existing record that prevented a claim, and waits if another node is executing the operation.
+    ///
+    /// Returns the record that the next claim should replace, or `None` after a wait. `was_refused` means that the
+    /// previous claim already tried to replace a record, and the store refused.
     async fn on_existing(&mut self, call: &Call, found: &Found, was_refused: bool) -> Result<Option<Reclaim>, Replies> {
         let Some(reclaim) = self.decide(call, found)? else {
             self.guard.flight.set_phase(Phase::RunningElsewhere);
             self.wait_for_owner(call).await?;
             return Ok(None);
         };
-        // Pause before the next try. Usually an application's open transaction has locked the row.
+        // The store refused the last replacement, so pause before trying again. The usual reason is that an
+        // application's open transaction has locked the row.
         if was_refused {
             self.check_caller_waits()?;
             if found.snapshot.record.transactional {
@@ -266,16 +282,16 @@ impl<'a> Leader<'a> {
         Ok(Some(reclaim))
     }
 
-    /// Calls [`decide`], and updates the flight and the replay cache from the record. Returns `None` if
-    /// another node is executing the operation.
+    /// Calls [`decide`], and updates the flight and the replay cache from the record. Returns the record to replace, or
+    /// `None` if another node is executing the operation.
     fn decide(&mut self, call: &Call, found: &Found) -> Result<Option<Reclaim>, Replies> {
         let Found { snapshot, requested_at } = found;
         let trust_clock = self.node.lease.store_time.observe(snapshot.now, *requested_at);
         let is_same_request = !snapshot.is_encrypted() && call.matches(&snapshot.record.fingerprint);
         let context = DecisionContext { is_same_request, trust_clock, waited: self.caller.has_waited };
         let decision = decide(snapshot, context, self.policy);
-        // If the flight adopted the fingerprint of another request, calls that match that record would
-        // join and receive a reply that is not theirs.
+        // Give the flight the record's fingerprint only if this call matches the record. Otherwise a follower that does
+        // match the record would get this call's `KeyReused` instead of its replay.
         self.guard.flight.set_fingerprint(if is_same_request {
             &snapshot.record.fingerprint
         } else {
@@ -298,8 +314,8 @@ impl<'a> Leader<'a> {
                     }
                     _ => {}
                 }
-                // A follower that equals this call under the route's current fingerprint settings may
-                // differ from it under the record's, so it must be compared with the record itself.
+                // Do not share a mismatch if the record has other fingerprint settings than the route. A follower that
+                // equals this call under the route's settings may still match the record, so it must compare itself.
                 let is_shared = is_same_request || call.fingerprint.recipe() == snapshot.record.fingerprint.recipe();
                 Err(Replies { reply, original: None, is_shared })
             }
@@ -324,10 +340,12 @@ impl<'a> Leader<'a> {
         loop {
             let read_at = next_read.min(self.wait_deadline());
             let lock = lock::wait_for_unlock(&self.node.store, self.id, read_at).await;
-            // A lock that is merely held may be stale. The call is then a retry, not a duplicate.
+            // Count the call as having waited only if the lock was freed, which proves that its holder was running. A
+            // held lock may be left over from an attempt that has ended, and the call is then a retry.
             self.caller.has_waited |= lock == LockWait::Freed;
-            // The lock may be stale, so the record is also read at intervals and when the wait ends. An
-            // application can commit its response long before its attempt ends and frees the lock.
+            // While the lock is held, skip the poll until `read_at`. The record must be read then, because the lock may
+            // be stale. A transactional route never skips the poll, because the application can commit its response
+            // long before its attempt ends and frees the lock.
             if lock == LockWait::Held
                 && Instant::now() < read_at
                 && !self.policy.transactional
@@ -347,7 +365,8 @@ impl<'a> Leader<'a> {
                 // Read the record again, because polls do not load the response.
                 Ok(PollResult::Found(_)) => {
                     let Some(found) = self.read().await? else { return Ok(()) };
-                    // The unlock is easy to miss, but the record shows whether the attempt ended during the wait.
+                    // Also count the call as having waited if the record shows that the attempt ended during this wait.
+                    // The check of the lock above can miss the unlock, and there may be no lock.
                     let RecordSnapshot { record, now, .. } = &*found.snapshot;
                     let waited_for = found.requested_at.saturating_sub(started);
                     self.caller.has_waited |= record.times.ended.is_some_and(|ended| now.since(ended) < waited_for);
@@ -364,7 +383,8 @@ impl<'a> Leader<'a> {
         self.caller.arrived + self.policy.timing.duplicate_limit()
     }
 
-    /// Fails once the caller has stopped waiting. A follower that still waits then takes over.
+    /// Returns an error if the caller has gone, its wait has timed out or the node is aborting its work. The reply is
+    /// not shared, so a follower that is still waiting becomes the next leader.
     fn check_caller_waits(&self) -> Result<(), Replies> {
         let waits =
             self.caller.is_listening() && Instant::now() < self.wait_deadline() && !self.node.abort.is_cancelled();
@@ -387,8 +407,9 @@ impl<'a> Leader<'a> {
     async fn execute(&mut self, grant: Grant<'a>, call: Box<Call>) -> Replies {
         let Grant { mut claim, granted, heartbeat_at, _permit, .. } = grant;
         let (node, id, policy) = (self.node, self.id, self.policy);
-        // If the leader is dropped from here on, the operation may have taken effect. A transaction cannot
-        // commit once its claim has ended, so it is still cleaned up as if it had never started.
+        // From here on the operation may take effect, so mark the record `unknown` if the leader is dropped. A
+        // transactional attempt keeps its earlier cleanup, because ending its claim stops the application from
+        // committing.
         if !policy.transactional {
             claim.set_cleanup(Event::MarkUnknown(Cause::OwnerLost));
         }
@@ -414,7 +435,8 @@ impl<'a> Leader<'a> {
         };
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
-        // The window for a takeover may have closed since the record was read, for example if the process was paused.
+        // Check `retry_window` again just before a takeover executes. The window may have closed since the record was
+        // read, for example if the process was paused.
         let execution = if granted.is_too_late(policy) {
             Err(Failure::NotSent(NotExecuted::because("retry_window has passed")))
         } else {
@@ -432,7 +454,8 @@ impl<'a> Leader<'a> {
         let mut settlement = settle(policy, granted.after(started.elapsed()), result.as_ref());
         spans::on_execute(&span, id, result.as_ref(), settlement.outcome.event);
 
-        // A stream holds back its end until `stream_end` is dropped, once the outcome is recorded.
+        // The end of a captured stream is held back until `stream_end` is dropped. `record` drops it after writing the
+        // outcome, so that a client that has the whole response can get a replay.
         let mut stream_end = None;
         if let Some(stream) = stream {
             node.spawn_abortable(stream.pump.instrument(spans::of_application(&self.caller.span)));
@@ -440,7 +463,8 @@ impl<'a> Leader<'a> {
                 && settlement.outcome.event == Event::Complete
                 && !policy.transactional
             {
-                // Usually the status has shown that the operation completed, so a failure now only loses the body.
+                // Start sending the response, and capture its body for the record. The status has usually shown that
+                // the operation completed, so a failure now loses only the body, unless `decides_outcome` is set.
                 self.respond_early(&settlement.replies);
                 let lost = |reason| Failure::Lost(Cause::ConnectionLost, reason);
                 let captured = capture.response.map(|end| end.ok().transpose().map_err(lost));
@@ -466,7 +490,8 @@ impl<'a> Leader<'a> {
         replies
     }
 
-    /// Like [`Self::execute`], while holding the lock that keeps other nodes' duplicates off the store.
+    /// Like [`Self::execute`], but holds the operation's lock meanwhile. Duplicates on other nodes wait for that lock
+    /// instead of polling the store.
     async fn execute_with_lock(&mut self, grant: Grant<'a>, call: Box<Call>) -> Replies {
         let node = self.node;
         let expires_at = grant.requested_at + self.policy.timing.lifetimes(node.settings.lease).run;
@@ -475,8 +500,8 @@ impl<'a> Leader<'a> {
         lock::hold(&node.store, self.id, &fingerprint, is_claim_valid, self.execute(grant, call)).await
     }
 
-    /// Writes the settlement before anyone gets a reply. After `record_timeout`, answers the caller and
-    /// keeps trying (protocol rules E2, D3 and X3).
+    /// Writes the attempt's outcome to the store, and returns the replies. If the write takes longer than
+    /// `record_timeout`, answers the caller and keeps trying (protocol rules E2, D3 and X3).
     async fn record(
         &mut self,
         claim: OpenClaim<'a>,
@@ -514,8 +539,8 @@ impl<'a> Leader<'a> {
                 settlement.replies
             }
             Some(WriteResult::Fenced(_)) => {
-                // Losing the race to the application's commit is normal. So is repeating a release that has
-                // already deleted the record.
+                // The store rejected the write. That is normal, and not logged, in two cases: the application committed
+                // first, or a repeated release found that the record was already deleted.
                 if policy.transactional || event == Event::Release {
                     spans::set_outcome(&span, if committed.is_some() { "written" } else { "fenced" });
                 } else {
@@ -527,7 +552,9 @@ impl<'a> Leader<'a> {
             }
             None => {
                 spans::set_error(&span, "given_up");
-                // Nobody knows whether a transaction has committed. Any other response does not depend on the write.
+                // The write was given up. On a transactional route, report a store failure, because we cannot tell
+                // whether the application committed. Elsewhere the caller's reply is still valid, but the followers do
+                // not get it, because it may not be recorded.
                 if policy.transactional {
                     Replies::private(Reply::StoreUnavailable)
                 } else {
@@ -540,8 +567,9 @@ impl<'a> Leader<'a> {
     /// Sends an outcome to the store, and retries on errors. Returns `None` after `record_retry_timeout`.
     async fn write(&mut self, granted: Granted, outcome: &Outcome) -> Option<WriteResult> {
         let (node, id, token) = (self.node, self.id, granted.token);
-        // An application may send its 2xx just before it commits, and ending the claim at once could
-        // prevent that commit. Wait for half of the time limit, which leaves the rest for the write.
+        // The application sent a 2xx, so wait for its commit before writing. Some applications respond just before they
+        // commit, and ending the claim at once would make that commit fail. Wait for half of `record_timeout`, which
+        // leaves the other half for the write.
         if outcome.event == MISSING_COMMIT {
             let ended =
                 timeout(self.policy.timing.record_timeout / 2, transactional::wait_until_ended(node, id, token));
@@ -552,24 +580,27 @@ impl<'a> Leader<'a> {
         node.writer.finish(id, token, outcome).await
     }
 
-    /// Answers the caller although the store has not confirmed the settlement, and keeps writing it.
+    /// Answers the caller after `record_timeout` has passed, and then keeps trying to write the outcome.
     async fn write_after_responding(&mut self, granted: Granted, settlement: &mut Settlement) -> Option<WriteResult> {
         if self.policy.transactional {
             tracing::warn!(operation = %self.id, "cannot confirm within record_timeout whether the attempt committed");
             settlement.replies = Replies::private(Reply::StoreUnavailable);
-            // No client has seen the response, so it need not be kept in memory or replayed.
+            // Drop the response, and write `Fail` instead of `Complete`. The client gets `store-unavailable` and never
+            // sees this response, so there is no need to keep it in memory or to replay it.
             let event =
                 if settlement.outcome.event == Event::Complete { Event::Fail } else { settlement.outcome.event };
             settlement.outcome = Outcome { event, response: None };
         } else if settlement.outcome.response.as_ref().is_some_and(|response| moves_request(response.status)) {
-            // The request that follows the redirect would be rejected as a reuse of the key.
+            // Withhold a redirect that is not recorded yet. Without the record, the request that follows the redirect
+            // would be rejected as a reuse of the key.
             tracing::warn!(operation = %self.id, "redirect not recorded within record_timeout; withholding it");
             settlement.replies = Replies::private(Reply::StoreUnavailable);
         } else {
             tracing::warn!(operation = %self.id, "outcome not recorded within record_timeout; responding anyway");
         }
         self.respond_early(&settlement.replies);
-        // Hold the body only once, within a limit. The followers read it from the record.
+        // Drop the other references to the response, so that only the outcome holds the body and `reserve_memory` can
+        // limit it. The followers will read the response from the record instead.
         if matches!(settlement.replies.reply, Reply::Replayed { .. }) {
             settlement.replies = Replies::private(Reply::InProgress);
         }
@@ -579,8 +610,9 @@ impl<'a> Leader<'a> {
         node.writer.finish(self.id, granted.token, &settlement.outcome).await
     }
 
-    /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that
-    /// no local duplicate runs concurrently. Returns `None` if the caller is gone, since it will retry.
+    /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that no duplicate
+    /// on this node runs at the same time. If the caller has gone, forwards nothing and returns `None`, because the
+    /// client's retry would execute the operation a second time.
     async fn fail_open(&mut self, call: Box<Call>) -> Option<CallResult> {
         self.guard.flight.set_phase(Phase::FailingOpen);
         if !self.caller.is_listening() {

@@ -45,8 +45,8 @@ impl Lease {
         Ok(lease)
     }
 
-    /// Returns [`Clock::elapsed`] just before the last successful heartbeat. Even a new claim is
-    /// only known to be valid for one lease period from then.
+    /// Returns [`Clock::elapsed`] just before the last successful heartbeat. Making a claim does not renew the lease,
+    /// so even a new claim is only known to be valid for one lease period from this time.
     pub(super) fn renewed_at(&self) -> Duration {
         *self.renewed_at.lock()
     }
@@ -56,7 +56,8 @@ impl Lease {
         self.is_recent(self.renewed_at())
     }
 
-    /// Returns whether less than one lease period has passed since `elapsed`, counting time in suspend.
+    /// Returns whether less than one lease period has passed since `elapsed`, including any time for which the machine
+    /// was suspended.
     pub(super) fn is_recent(&self, elapsed: Duration) -> bool {
         self.clock.elapsed().saturating_sub(elapsed) < self.duration
     }

@@ -1,4 +1,4 @@
-//! The optional lock that keeps duplicates away from the store (protocol rule W5).
+//! The optional Redis lock, which saves duplicates on other nodes from polling the store (protocol rule W5).
 //!
 //! A node takes the lock after the store has granted its claim, and frees it after recording the
 //! outcome. Duplicates on other nodes wait for the lock instead of claiming and polling. A missing lock
@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::random;
 
-/// How long the lock of a node that has died remains.
+/// How long a lock lasts unless it is renewed, and so how long it remains after its node has died.
 const TTL: Duration = Duration::from_secs(2);
 
 const RENEW_INTERVAL: Duration = Duration::from_millis(500);
@@ -28,8 +28,8 @@ pub(super) const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 const HOLDER_LEN: usize = 16;
 
-/// Returns the value for a new lock. An encrypted store keeps its fingerprints secret, so its locks
-/// have none.
+/// Returns the value for a new lock. If the store is encrypted, the value omits the fingerprint, which must stay
+/// secret.
 fn new_value(store: &StoreHandle, fingerprint: &Fingerprint) -> Vec<u8> {
     let holder: [u8; HOLDER_LEN] = random::bits();
     if store.is_encrypted() { holder.to_vec() } else { [&holder, &encode(fingerprint)[..]].concat() }
@@ -39,7 +39,7 @@ fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
     [fingerprint.digest(), fingerprint.recipe().to_string().as_bytes()].concat()
 }
 
-/// Holds the lock during `execution`, which does not wait for it.
+/// Runs `execution` while holding the lock. The execution starts at once, without waiting for the lock.
 ///
 /// The lock is freed before this returns, so that the client's next request is not taken for a
 /// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
@@ -78,7 +78,7 @@ pub(super) async fn is_held_for(store: &StoreHandle, id: OperationId, fingerprin
 /// How a wait for a lock ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LockWait {
-    /// Its holder freed it, so the holder was alive.
+    /// The holder freed the lock during the wait, which shows that the holder was alive.
     Freed,
     Held,
     /// There is no lock, or it has expired.

@@ -42,7 +42,8 @@ impl LostOutcomes<'_> {
             let mut page = self.store.list(&filter, cursor, PAGE_SIZE).await?;
             page.records.retain(|listed| !self.flights.may_hold_claim(listed.record.identity.id()));
             for listed in page.records {
-                // The attempt may have ended after the listing. Now that it is over, read what it left.
+                // Read the record again, because the attempt may have ended normally since the listing. Its flight is
+                // over by now, so a record that is still `processing` has no execution.
                 let found = self.store.get(listed.record.identity.id()).await?;
                 if let Some(found) =
                     found.filter(|found| found.record.token == listed.record.token && filter.matches(found))

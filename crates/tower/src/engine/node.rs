@@ -199,7 +199,7 @@ impl Node {
         let store_timeout = self.settings.store_timeout;
         self.executions.close();
         let is_drained = timeout(time_limit, self.executions.wait()).await.is_ok();
-        // Prevent new claims under a lease that is about to be released.
+        // Stop granting execution permits, so that no claim is made under a lease that is about to be released.
         self.inflight.close();
         let mut aborted = 0;
         if !is_drained {
@@ -208,7 +208,8 @@ impl Node {
             self.abort.cancel();
             let _ = timeout(store_timeout, self.executions.wait()).await;
         }
-        // Abandoned claims executed nothing, so they do not justify waiting for the end of a store outage.
+        // Wait at most `store_timeout` for the writes that end abandoned claims, and for the replay counts. Such claims
+        // normally executed nothing, so they do not justify waiting for the end of a store outage.
         let deadline = Instant::now() + store_timeout;
         self.writer.cleanups.close();
         let _ =
@@ -217,7 +218,7 @@ impl Node {
         self.stop.cancel();
         self.background.close();
         self.background.wait().await;
-        // From here on, all nodes treat unrecorded outcomes as unknown.
+        // Release the lease with a heartbeat of zero length. Any claim that this node still has then expires.
         let release = self.store.heartbeat(self.lease.owner, Duration::ZERO);
         if !matches!(timeout_at(deadline.max(Instant::now() + store_timeout / 5), release).await, Ok(Ok(_))) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 /// How long to collect polls before querying the store. A store notification ends the wait early.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-/// Prevents a hung query from blocking later polls.
+/// The time limit for one query. Without it, a query that hangs would block all later polls.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Records per query.
@@ -50,7 +50,7 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
     while requests.recv_many(&mut batch, BATCH_SIZE).await > 0 {
         let watched: Vec<_> = batch.iter().map(|(id, _)| *id).collect();
         match store.watch_completion(&watched) {
-            // Notifications can be lost, so the interval still applies.
+            // Wait for a notification, but no longer than the interval, because notifications can be lost.
             Some(notification) => {
                 let _ = timeout(POLL_INTERVAL, notification).await;
             }

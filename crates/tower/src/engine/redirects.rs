@@ -1,10 +1,12 @@
-//! Leads a call past the recorded redirects of its key (protocol rule E17).
+//! Finds and uses the right record for a request that follows a recorded redirect (protocol rule E17).
 //!
-//! A key's records form a *chain*: each redirect is followed by the record of the request for its location.
-//! They are ordinary records, so claims, waiting and polls work as for any other. Every call starts at the
-//! first record, and comes here only if it cannot execute there.
+//! A client that follows a redirect sends the same key to a new URL. That request gets a record of its own, so the
+//! records of one key form a *chain*: one or more redirects, and then the record of the final request. They are
+//! ordinary records, so claims, waiting and polls work as usual. Every call starts at the first record, and comes here
+//! only if that record answers with a mismatch or a redirect.
 //!
-//! The chain is found through its redirects, so they must not expire before the record that follows them.
+//! A later record is found only by reading the redirects before it. So the redirects must not expire first, or a retry
+//! would execute the operation again.
 
 use std::sync::Arc;
 
@@ -19,8 +21,10 @@ use super::call::{Call, CallResult};
 use super::node::Node;
 use super::reply::Reply;
 
-/// Returns whether a call that got `reply` may belong to a later record. Even a running record does not rule
-/// that out, because the client can learn of the redirect before this node does.
+/// Returns whether a call that got `reply` from its key's first record may belong to a later record.
+///
+/// Every `KeyReused` counts, even if the first record still seemed to be running. The client can receive the redirect
+/// and follow it before this node sees that the record has completed.
 pub(super) fn may_continue(reply: &Reply) -> bool {
     match reply {
         Reply::KeyReused => true,
@@ -29,7 +33,8 @@ pub(super) fn may_continue(reply: &Reply) -> bool {
     }
 }
 
-/// Runs a call that got `reply` from its key's first record. Returns the record that it belongs to, and its result.
+/// Continues a call that got `reply` from its key's first record. Returns the ID of the record that the call belongs
+/// to, and the call's result. If the call follows no redirect, the result is `reply`.
 pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -> (OperationId, CallResult) {
     let node = &engine.node;
     let (redirects, own) = match find_place(node, &call).await {
@@ -41,7 +46,8 @@ pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -
     call.identity = call.identity.after_redirects(redirects.len());
     let id = call.identity.id();
 
-    // Answer from this snapshot. A claim could find that the whole chain has expired since, and execute.
+    // If the call's own record has completed, answer from the copy that was just read. Asking for a claim instead could
+    // find that the whole chain has expired since, and execute the operation again.
     if let Some(own) = &own
         && let Some(response) = completed_response(own)
     {
@@ -65,7 +71,8 @@ pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -
     (id, result)
 }
 
-/// Returns the redirects that precede a call's own record, and that record if it exists.
+/// Reads the key's chain of records to find where the call belongs. Returns the redirects that come before the call's
+/// own record, and that record if it exists.
 async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Option<RecordSnapshot>), StoreError> {
     let mut chain = Vec::new();
     let mut place = 0;
@@ -76,7 +83,7 @@ async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Op
         if !is_redirect || step == MAX_REDIRECTS {
             break;
         }
-        // Read on in either case, because the call may be for the location of a later redirect.
+        // Keep reading even after a match, because the call may also follow a later redirect. The last match wins.
         if call.handler.follows(&chain) {
             place = step + 1;
         }
@@ -98,13 +105,16 @@ fn completed_response(found: &RecordSnapshot) -> Option<&Arc<RecordedResponse>> 
     found.response.as_ref().filter(|_| found.record.state == State::Completed && !found.is_encrypted())
 }
 
-/// Makes the redirects outlast whatever the call leaves behind: at worst an unknown outcome that an
-/// operator resolves on its last day. Returns `false` if the store did not confirm that.
+/// Extends the expiry of the redirects, so that they outlast the record that the call is about to claim. Returns
+/// `false` if the store did not confirm a change.
+///
+/// In the worst case, the attempt runs until its deadline, stays unknown for `unknown_ttl`, is resolved at the last
+/// moment, and is then kept for `ttl`.
 async fn extend(node: &Node, call: &Call, redirects: &[RecordSnapshot]) -> bool {
     let lifetimes = call.policy.timing.lifetimes(node.settings.lease);
     for RecordSnapshot { record, now, .. } in redirects {
         let needed = now.after(lifetimes.run).after(lifetimes.unknown_ttl).after(lifetimes.ttl);
-        // The margin saves duplicates from repeating the write.
+        // Extend by more than is needed, so that duplicates that arrive soon afterwards need not write again.
         if record.times.expires < Some(needed) && !set_expiry(node, record, needed.after(lifetimes.run)).await {
             return false;
         }
@@ -112,8 +122,8 @@ async fn extend(node: &Node, call: &Call, redirects: &[RecordSnapshot]) -> bool 
     true
 }
 
-/// Lets the redirects expire together with the record `last`, if that has completed. A failure only keeps
-/// them for longer.
+/// Undoes [`extend`] once the record `last` has completed, so that the redirects expire together with that record.
+/// Errors are ignored, because the redirects are then only kept for longer than necessary.
 async fn shorten(node: Arc<Node>, redirects: Vec<RecordSnapshot>, last: OperationId) {
     let Ok(Some(last)) = read(&node, last).await else { return };
     for redirect in &redirects {
@@ -123,7 +133,8 @@ async fn shorten(node: Arc<Node>, redirects: Vec<RecordSnapshot>, last: Operatio
     }
 }
 
-/// Returns the new expiry of a redirect, if `last` ends the chain and the redirect's expiry has to change.
+/// Returns the time at which `redirect` should expire: together with `last`, but not before its own `ttl` has passed.
+/// Returns `None` if `last` has no final response yet, or if the expiry is already right.
 fn final_expiry(redirect: &RecordSnapshot, last: &RecordSnapshot) -> Option<Timestamp> {
     completed_response(last).filter(|response| !moves_request(response.status))?;
     let Record { times, lifetimes, .. } = &redirect.record;

@@ -18,7 +18,7 @@ use quick_cache::sync::Cache;
 use super::call::Call;
 use super::reply::Reply;
 
-/// Absorbs retry storms without store calls.
+/// Holds recently replayed records in memory, so that a burst of retries needs no store calls.
 pub(super) struct ReplayCache {
     records: Cache<OperationId, Arc<CachedRecord>, Weight>,
     ttl: Mutex<Duration>,
@@ -28,7 +28,7 @@ pub(super) struct ReplayCache {
 struct CachedRecord {
     fingerprint: Fingerprint,
     response: Arc<RecordedResponse>,
-    /// Relative to [`oncekey_store::Clock::elapsed`].
+    /// When the entry expires, as a reading of [`oncekey_store::Clock::elapsed`].
     expires_at: Duration,
 }
 
@@ -90,7 +90,8 @@ impl ReplayCache {
     pub(super) fn put(&self, found: &RecordSnapshot, requested_at: Duration) {
         let (Some(response), Some(expires)) = (&found.response, found.record.times.expires) else { return };
         let ttl = (*self.ttl.lock()).min(expires.since(found.now));
-        // A request that differs from a redirected one may belong to the key's next record.
+        // Never cache a redirect. The cache would reject the request that follows it as a reuse of the key, although
+        // that request belongs to the key's next record.
         if ttl > Duration::ZERO && !moves_request(response.status) {
             let (fingerprint, response) = (found.record.fingerprint.clone(), Arc::clone(response));
             let cached = CachedRecord { fingerprint, response, expires_at: requested_at.saturating_add(ttl) };

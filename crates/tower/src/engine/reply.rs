@@ -23,7 +23,7 @@ pub enum Reply {
     KeyReused,
     /// The operation may have been executed.
     Unknown {
-        /// Whether a retry can determine the outcome.
+        /// Whether the route's policy lets a retry execute the operation again.
         recoverable: bool,
     },
     /// Nothing was or will be executed for this call.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// A much longer timeout, such as `Duration::MAX`, would overflow a deadline.
+/// The upper limit for timeouts. A much longer one, such as `Duration::MAX`, would overflow a deadline.
 pub(crate) const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
 
 /// Settings shared by all routes. Per-route durations are in [`Timing`](crate::policy::Timing).

@@ -1,6 +1,6 @@
 //! Decides how an attempt ends: what is written to the record, and what the calls receive.
 //!
-//! Both functions are pure. They cover at-most-once and transactional attempts.
+//! [`settle`] and [`settle_fenced`] are pure functions. They cover both at-most-once and transactional attempts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +30,8 @@ impl Granted {
         Self { age: self.age.saturating_add(elapsed), ..self }
     }
 
-    /// Returns whether an earlier attempt may have taken effect too long ago to send the request again.
+    /// Returns whether this is a takeover whose `retry_window` has passed. The upstream may have forgotten the key by
+    /// then, so sending the request again could repeat its effect.
     pub(super) fn is_too_late(self, policy: &Policy) -> bool {
         self.earlier_cause.is_some() && self.age >= policy.retry_window
     }
@@ -44,7 +45,7 @@ pub(super) struct Settlement {
     pub(super) sent: Option<Arc<RecordedResponse>>,
 }
 
-/// Settles an attempt.
+/// Chooses the outcome to write and the replies to send, from the result of an attempt.
 ///
 /// On a transactional route, the application records a success itself. The settlement then applies
 /// only if the application has not committed, and writing it ensures that it no longer can.
@@ -52,20 +53,22 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     use ResponseClass::{Completed, Failed, Released, Unknown};
 
     let is_transactional = policy.transactional;
-    // What this attempt alone shows.
+    // First choose the event from this attempt alone. Earlier attempts are considered below.
     let shown = match result {
-        // For example a refused connection.
+        // The request was never sent, for example because the connection was refused.
         Err(Failure::NotSent(_)) => Event::Fail,
-        // A timeout, a lost connection or a panic. A transaction is safe to repeat, because this write
-        // stops it from committing. Anything else may have taken effect.
+        // No response arrived, because of a timeout, a lost connection or a panic. A transactional attempt is safe to
+        // repeat, because writing `Fail` stops it from committing. Any other may have taken effect.
         Err(Failure::Lost(..)) if is_transactional => Event::Fail,
         Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
         Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
-            // A success without a commit: the application may have written outside its transaction.
+            // The application reported a success. If this event is written, it has not committed the record, and may
+            // have made its writes outside the transaction.
             _ if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
             // By default a 401 or 403. Deleting the record frees the key.
             (Released, _) => Event::Release,
-            // The transaction did not commit, so an error has no effect. gRPC sends its errors with a 200.
+            // An error on a transactional route has no effect, because nothing was committed. A 2xx here is an error
+            // too: gRPC sends its errors with a 200.
             (Unknown, _) | (_, 200..300 | 500..600) if is_transactional => Event::Fail,
             // By default a 408, 502, 504, or a 503 without `Retry-After`.
             (Unknown, status @ 400..) => Event::MarkUnknown(Cause::Status(status)),
@@ -81,8 +84,8 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     let responded = result.ok();
     let was_sent = !matches!(result, Err(Failure::NotSent(_)));
     let is_conclusive = responded.is_some_and(|responded| responded.conclusive);
-    // If an earlier attempt may have taken effect, the failure of this one does not disprove that
-    // (protocol rule E14).
+    // If an earlier attempt may have taken effect, keep the record `unknown` unless this response is conclusive. A
+    // failure of this attempt says nothing about the earlier one (protocol rule E14).
     let event = match (claim.earlier_cause, shown) {
         (None, _) | (_, Event::MarkUnknown(_)) => shown,
         _ if is_conclusive => shown,
@@ -93,7 +96,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     let is_released = responded.is_some_and(|responded| responded.class == Released);
     let sent = responded.map(|responded| Arc::clone(&responded.response));
     let replies = match (event, &sent) {
-        // The success is withheld, and only an operator can resolve the record (protocol rule X5).
+        // Do not deliver a success that was not committed. Only an operator can resolve the record (protocol rule X5).
         (Event::MarkUnknown(Cause::NotCommitted), _) => Replies::shared(Reply::Unknown { recoverable: false }),
         (Event::MarkUnknown(_) | Event::Revert(_), _) => {
             // An attempt that was never sent is not counted.
@@ -101,7 +104,8 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
             let reply = Reply::Unknown { recoverable: policy.can_recover(attempts, claim.age) };
             Replies { reply, original: responded.map(|_| Unknown), is_shared: true }
         }
-        // A follower may have valid credentials although the leader got a 401, so it sends its own request.
+        // Share the response with the followers, unless it released the key. A follower may have valid credentials
+        // although the leader got a 401, so it sends its own request.
         (_, Some(response)) => Replies {
             reply: replay(response, event != Event::Complete),
             original: Some(if event == Event::Complete {
@@ -130,14 +134,15 @@ pub(super) fn settle_fenced(
     found: Option<&RecordSnapshot>,
 ) -> Replies {
     let Settlement { outcome, replies, sent, .. } = settlement;
-    // The application committed first. Its HTTP response is delivered only if it says the same.
+    // The application committed first. Deliver its HTTP response only if the status and body equal the committed ones,
+    // and otherwise replay the committed response.
     if let Some(committed) = committed_response(policy, claim, found) {
         let is_same = sent.is_some_and(|sent| sent.status == committed.status && sent.body == committed.body);
         let original = is_same.then_some(ResponseClass::Completed);
         return Replies { reply: replay(committed, false), original, is_shared: true };
     }
-    // An operator or another attempt may have taken the record over. Its result then applies, except to
-    // a client that was rejected, for example with a 401.
+    // If an operator or another attempt has taken the record over, reply with the record's current result. The
+    // exception is a response that releases the key, such as a 401: that client must not see the result.
     let successor = found.filter(|found| found.record.token != claim.token && outcome.event != Event::Release);
     let current = successor.and_then(|found| match (found.record.state, &found.response) {
         _ if found.is_encrypted() => Some(Reply::Unreadable),
@@ -152,9 +157,10 @@ pub(super) fn settle_fenced(
     });
     match current {
         Some(reply) => Replies::shared(reply),
-        // Another attempt may still commit a different response, and a key must never have two.
+        // Withhold this unrecorded response. Another attempt may still commit a different one, and a key must never
+        // have two responses.
         None if policy.transactional && outcome.event == Event::Complete => Replies::private(Reply::NotCommitted),
-        // The response was not recorded, so it must not be replayed.
+        // The caller keeps its reply. The followers do not get it as a replay, because it was not recorded.
         None => Replies { is_shared: false, ..replies },
     }
 }

@@ -33,10 +33,10 @@ macro_rules! step_span {
     };
 }
 
-/// Returns the request's span if the application made it, so that the handler's task can enter it. Otherwise a
-/// filter that hides our spans, such as `RUST_LOG=myapp=info`, would cut the handler's log lines off from it.
+/// Returns the request's span if the application created it, so that the handler's task can enter it. Otherwise, under
+/// a filter that hides our spans, such as `RUST_LOG=myapp=info`, the handler's log lines would lose their request span.
 ///
-/// The gateway's own request span is not returned, because entering it would prolong it beyond the response.
+/// Returns no span for the gateway's own request span, because entering it would keep it open after the response.
 pub(super) fn of_application(request: &Span) -> Span {
     let is_ours = request.metadata().is_some_and(|metadata| metadata.target() == SPAN_TARGET);
     if is_ours { Span::none() } else { request.clone() }
@@ -123,7 +123,7 @@ pub(super) fn on_execute(span: &Span, id: OperationId, result: Result<&Classifie
         Err(failure) => on_failure(span, failure),
     };
     match (event, result) {
-        // Reported later, if no commit arrives.
+        // Log nothing yet. The commit may still arrive, and `Report::send` logs an error if it does not.
         (Event::MarkUnknown(Cause::NotCommitted), _) => {}
         (Event::MarkUnknown(cause), _) => {
             tracing::error!(parent: span, operation = %id, %cause, reason, "the outcome is unknown");

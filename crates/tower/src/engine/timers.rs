@@ -6,7 +6,7 @@ use metrics::Histogram;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// The two histograms of a call, and the time that it has spent in either activity. The rest of its
+/// Records how long a call executes and how long it waits, in two histograms and as a total. The rest of the call's
 /// latency is oncekey's overhead.
 #[derive(Debug)]
 pub struct Timers {

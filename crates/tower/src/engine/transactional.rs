@@ -19,8 +19,9 @@ const COMMIT_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 /// The event that ends an attempt whose application sent a 2xx without committing.
 pub(super) const MISSING_COMMIT: Event = Event::MarkUnknown(Cause::NotCommitted);
 
-/// Returns a replay if the application has committed. The leader finds the commit only when the attempt
-/// ends, which takes until `upstream_timeout` if the application hangs.
+/// Reads the record, and returns a replay if the application has committed its response. Waiting calls use this because
+/// the leader notices a commit only when the attempt ends. If the application hangs after committing, that takes until
+/// `upstream_timeout`.
 pub(super) async fn find_commit(node: &Node, id: OperationId, fingerprint: &Fingerprint) -> Option<Reply> {
     let Ok(Ok(Some(found))) = timeout(COMMIT_CHECK_TIMEOUT, node.read(id)).await else { return None };
     completed_response(found, fingerprint).map(|response| Reply::Replayed { response, waited: true, retryable: false })
@@ -70,8 +71,9 @@ impl Report<'_> {
                     "integration error: the application responded with success but did not commit a call to oncekey.complete"
                 );
             }
-            // An application that commits its rows before its call to `oncekey.complete` fails in this way on
-            // every attempt, and writes the rows again each time. The failures are the only visible sign of it.
+            // Warn about repeated failures. An application that commits its rows before it calls `oncekey.complete` can
+            // fail like this on every attempt, and write the rows again each time. oncekey cannot see those rows, so
+            // the failures are the only sign.
             (None, sent) if handler_failed && claim.number > 1 => {
                 node.counters.repeated_failures.increment(1);
                 tracing::warn!(

@@ -41,9 +41,10 @@ impl WaiterLimit {
         self.0.lock().count
     }
 
-    /// Takes a slot. A duplicate passes its record and that record's limit in `per_key`.
+    /// Takes a waiter slot, or returns `None` if a limit is reached. A duplicate request passes its operation ID and
+    /// `max_waiters_per_key` in `per_key`.
     ///
-    /// A quarter of the slots, rounded down, is kept for other scopes.
+    /// One scope cannot take all slots: a quarter of them, rounded down, is kept for other scopes.
     pub(super) fn try_acquire(&self, scope: ScopeId, per_key: Option<(OperationId, usize)>) -> Option<WaiterSlot<'_>> {
         let mut slots = self.0.lock();
         let is_full = slots.count >= slots.max
@@ -133,8 +134,8 @@ impl DisconnectSignal {
         DISCONNECT.scope(self, connection)
     }
 
-    /// Returns whether a waiting call has been polled since the last check. Only then does the
-    /// server have to watch its socket.
+    /// Returns whether a call has been waiting for this signal since the last check, and resets that flag. The server
+    /// has to watch its socket for a disconnect only if this returns `true`.
     pub fn take_needs_watch(&self) -> bool {
         self.needs_watch.swap(false, Ordering::AcqRel)
     }

@@ -1,9 +1,10 @@
 //! Writes claims and outcomes to a store that can fail at any moment (protocol rules D1 to D3).
 //!
-//! A store call can fail although its write was applied, or will be applied later. After such an
-//! *ambiguous* failure, the store may hold a claim that nobody executes, which would block retries. So
-//! when this node gives up on (*abandons*) a claim, it ends the claim with a background write. It also
-//! *watches* the record, in case the claim arrives after that write (see `late_claims.rs`).
+//! A store call can fail although its write was applied, or will be applied later. After such an *ambiguous* failure,
+//! the store may hold a claim that nobody executes, which would block retries.
+//!
+//! So when this node gives up on a claim, it *abandons* the claim: a background task writes an event that ends it. The
+//! node also keeps checking the record, in case the claim arrives after that write (see `late_claims.rs`).
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -19,14 +20,15 @@ use super::late_claims::{LateClaim, LateClaims};
 use super::settings::Settings;
 use crate::future::with_deadline;
 
-/// The delay before an ambiguous claim is sent again.
+/// The delay before a claim is sent again, after its acknowledgement was lost.
 const CLAIM_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// The delay after a failed outcome write. It doubles up to [`MAX_RETRY_DELAY`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(20);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Limits memory use during a store outage, when every request can leave an abandoned claim.
+/// The maximum number of background tasks that end abandoned claims. It limits memory use during a store outage, when
+/// every request can leave such a claim.
 const MAX_CLEANUP_TASKS: usize = 10_000;
 
 pub(super) struct Writer {
@@ -36,7 +38,8 @@ pub(super) struct Writer {
     pub(super) cleanups: TaskTracker,
     store_timeout: Duration,
     retry_for: Duration,
-    /// One permit for each byte of the outcomes that are still unrecorded after their response was sent.
+    /// Limits the memory for outcomes that are still unrecorded after their response was sent. One permit is one byte
+    /// of a body.
     unrecorded_bytes: Semaphore,
     cleanup_tasks: Arc<Semaphore>,
 }
@@ -64,23 +67,26 @@ impl Writer {
             store,
             cleanups: TaskTracker::new(),
             store_timeout: settings.store_timeout,
-            // Even if `record_retry_timeout` is zero, the first write gets the time of any other store call.
+            // Allow at least `store_timeout`, so that an outcome can be written even if `record_retry_timeout` is zero.
             retry_for: settings.record_retry_timeout.max(settings.store_timeout),
             unrecorded_bytes: Semaphore::new(settings.unrecorded_bytes.min(Semaphore::MAX_PERMITS)),
             cleanup_tasks: Arc::new(Semaphore::new(MAX_CLEANUP_TASKS)),
         }
     }
 
-    /// Requests a claim until the store responds or `store_timeout` elapses. If the claim may have been
-    /// written but is not returned, the event `cleanup` ends it. That includes dropping this future.
+    /// Asks the store for a claim, until the store answers or `store_timeout` elapses.
     ///
-    /// If an acknowledgement is lost, the claim is sent again with the same token, so the store
-    /// recognizes it if the first write succeeded.
+    /// If an acknowledgement is lost, the claim is sent again with the same token, so the store recognizes it if the
+    /// first write succeeded.
+    ///
+    /// If the claim may have been written but is not returned to the caller, a background task ends it with the event
+    /// `cleanup`. That also happens if this future is dropped.
     pub(super) async fn claim(&self, claim: Box<ClaimRequest>, cleanup: Event) -> Result<Claimed<'_>, ClaimError> {
         let (id, token) = (claim.identity.id(), claim.token);
         let deadline = Instant::now() + self.store_timeout;
         let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup: Some(cleanup), may_arrive_late: false };
-        // After one ambiguous failure, a later error does not prove that the claim was not applied.
+        // Remember whether any try may have been applied. If so, a later error does not prove that the store has no
+        // claim, and the cleanup is still needed.
         let mut is_ambiguous = false;
         let error = loop {
             // The future owns its arguments, so that it can finish in the background after a timeout.
@@ -97,8 +103,8 @@ impl Writer {
                     (open.number, open.may_arrive_late) = (attempt, is_ambiguous);
                     return Ok(Claimed::Granted(open));
                 }
-                // The record has this claim's token but was not granted, so the claim expired during the
-                // call. Nothing was executed. The cleanup records that, so that a retry can execute.
+                // The record has our token but the claim was not granted, so an earlier try was written and has already
+                // expired. Dropping `open` writes the cleanup, which records that this claim executed nothing.
                 Ok(ClaimResult::Exists(found)) if found.record.token == token => return Err(ClaimError::Expired),
                 Ok(ClaimResult::Exists(found)) => {
                     if let Some(cleanup) = open.cleanup.take().filter(|_| is_ambiguous) {
@@ -119,8 +125,8 @@ impl Writer {
                     break ClaimError::Unavailable;
                 }
             }
-            // `with_deadline` ignores the deadline if the call is ready at once. Without this check, a store
-            // that fails immediately would be retried forever.
+            // Check the deadline here too, because `with_deadline` ignores it if the call is ready at once. A store
+            // that fails immediately would otherwise be retried forever.
             if Instant::now() + CLAIM_RETRY_DELAY >= deadline {
                 break ClaimError::Unavailable;
             }
@@ -130,15 +136,15 @@ impl Writer {
         Err(error)
     }
 
-    /// Writes an outcome, retrying on errors. Returns `None` if it was given up, in which case the record
-    /// becomes unknown when its claim expires.
+    /// Writes an outcome, and retries on errors. Returns `None` if it gives up, after `record_retry_timeout` or on a
+    /// corrupt record. The claim is then left to expire, or to be ended by `lost_outcomes.rs`.
     pub(super) async fn finish(&self, id: OperationId, token: Token, outcome: &Outcome) -> Option<WriteResult> {
         retry(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await
     }
 
-    /// Reserves memory for an outcome that is still unrecorded after its response was sent. Over
-    /// the limit, the body is dropped. That is safe, because a retry gets `response-not-stored` and
-    /// does not execute.
+    /// Reserves memory for an outcome that is still unrecorded after its response was sent. If `unrecorded_bytes` is
+    /// used up, removes the body from the outcome instead. That is safe, because a retry of a completed operation then
+    /// gets `response-not-stored` and does not execute.
     pub(super) fn reserve_memory(&self, outcome: &mut Outcome) -> Option<SemaphorePermit<'_>> {
         let response = outcome.response.as_mut()?;
         let bytes = u32::try_from(response.body.stored_bytes()?.len()).unwrap_or(u32::MAX);
@@ -151,7 +157,8 @@ impl Writer {
     }
 }
 
-/// A claim that the store may hold. Dropping it without [`close`](Self::close) abandons it.
+/// A guard for a claim that the store may hold. If the guard is dropped without [`close`](Self::close), a background
+/// task ends the claim, so that it does not block retries.
 pub(super) struct OpenClaim<'a> {
     writer: &'a Writer,
     id: OperationId,
@@ -171,10 +178,11 @@ impl OpenClaim<'_> {
         self.cleanup = Some(cleanup);
     }
 
-    /// Notes that the claim needs no cleanup, because it ended with `event` at the store time `at`.
+    /// Cancels the cleanup, because the attempt has ended with `event`. `at` is the store's time of that write, if
+    /// known.
     ///
-    /// A late copy could still recreate the claim after the record is deleted. That would block the key,
-    /// so the node keeps checking for it.
+    /// If a write of the claim was never acknowledged, the node keeps checking for it. That write could still arrive
+    /// after the record is deleted, and would then recreate the claim and block the key.
     pub(super) fn close(mut self, event: Event, at: Option<Timestamp>) {
         self.cleanup = None;
         if self.may_arrive_late
@@ -184,7 +192,8 @@ impl OpenClaim<'_> {
         }
     }
 
-    /// Ends the claim in the background, once the pending store call has finished.
+    /// Ends the claim in a background task. The task first waits for `pending`, the store call that may still write the
+    /// claim, because a cleanup that arrived before the claim would have no effect.
     fn abandon_after(&mut self, pending: impl Future + Send + 'static) {
         let Some(cleanup) = self.cleanup.take() else { return };
         let Self { writer, id, token, .. } = *self;
@@ -220,7 +229,8 @@ where
     loop {
         match with_deadline(deadline, pin!(write())).await {
             Ok(Ok(value)) => return Some(value),
-            // Only corruption is permanent. A revoked privilege or a changed role may be fixed in time.
+            // Give up only on a corrupt record. Any other error, even a revoked privilege, may be fixed before the
+            // deadline.
             Ok(Err(error @ StoreError::Corrupt(_))) => {
                 tracing::error!(operation = %id, %error, "cannot record outcome");
                 return None;
@@ -228,8 +238,8 @@ where
             Ok(Err(error)) => tracing::warn!(operation = %id, %error, "failed to record outcome; retrying"),
             Err(_) => break,
         }
-        // `with_deadline` ignores the deadline if the call is ready at once. Without this check, a store
-        // that fails immediately would be retried forever.
+        // Check the deadline here too, because `with_deadline` ignores it if the call is ready at once. A store that
+        // fails immediately would otherwise be retried forever.
         if Instant::now() + delay >= deadline {
             break;
         }
