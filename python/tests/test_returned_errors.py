@@ -4,7 +4,6 @@
 """
 
 import asyncio
-import gc
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -12,7 +11,6 @@ from functools import wraps
 from typing import Annotated, Any
 
 import httpx
-import psycopg
 import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.routing import APIRoute
@@ -23,6 +21,7 @@ from sqlalchemy.orm import Session
 from test_guides import GUIDES, samples
 from test_sqlalchemy import INSERT, Entry
 
+from oncekey import TransactionError
 from oncekey.fastapi import Idempotency
 
 KEY = {"Idempotency-Key": "key"}
@@ -170,36 +169,40 @@ def test_background_task_of_an_error_can_read_what_the_handler_has_loaded(databa
     assert notified == ["alice"]
 
 
-def test_cancelled_handlers_thread_cannot_write_in_another_requests_transaction(database: Database) -> None:
-    """asyncio cannot stop a thread, so the handler goes on while the request unwinds."""
-    engine = create_engine(database.url("postgresql+psycopg"), pool_size=1, max_overflow=0)
+@pytest.mark.parametrize("moment", ["during the rollback", "after the request"])
+def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: str) -> None:
+    """asyncio cannot stop a thread, so the handler goes on while its request unwinds."""
+    engine = create_engine(database.url("postgresql+psycopg"))
     has_debited, may_credit, has_ended = threading.Event(), threading.Event(), threading.Event()
+    errors: list[Exception] = []
 
     def slow_transfer(db: Db) -> None:
-        cursor = db.connection().connection.cursor()  # SQLAlchemy has one too, just before each statement.
-        cursor.execute(INSERT)
+        db.execute(text(INSERT))
+        writer: Any = db.connection() if moment == "during the rollback" else db
         has_debited.set()
         may_credit.wait(TIMEOUT)
-        with suppress(psycopg.Error):
-            cursor.execute(INSERT)
+        try:
+            writer.execute(text(INSERT))
+        except Exception as error:
+            errors.append(error)
         has_ended.set()
 
-    def other(db: Db) -> None:
-        may_credit.set()
-        has_ended.wait(TIMEOUT)
+    def let_the_handler_finish(*_: object) -> None:
+        if has_debited.is_set():
+            may_credit.set()
+            has_ended.wait(TIMEOUT)
 
-    async def post(handler: Any) -> httpx.Response:
-        async with httpx.AsyncClient(transport=httpx.ASGITransport(serve(engine, handler).app)) as client:
-            return await client.post("http://shop/", headers=KEY)
+    async def post_and_cancel() -> None:
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(serve(engine, slow_transfer).app)) as client:
+            request = asyncio.create_task(client.post("http://shop/", headers=KEY))
+            await asyncio.to_thread(has_debited.wait, TIMEOUT)
+            request.cancel()
+            await asyncio.wait([request])
+            await asyncio.to_thread(let_the_handler_finish)
 
-    async def cancel_and_retry() -> httpx.Response:
-        request = asyncio.create_task(post(slow_transfer))
-        await asyncio.to_thread(has_debited.wait, TIMEOUT)
-        request.cancel()
-        await asyncio.wait([request])
-        gc.collect()  # Older versions of FastAPI leave `get_db` to the collector after a cancellation.
-        return await post(other)
-
-    assert asyncio.run(cancel_and_retry()).status_code == 200
-    assert database.entries("key") == []
+    if moment == "during the rollback":
+        event.listen(engine, "reset", let_the_handler_finish)
+    asyncio.run(post_and_cancel())
+    assert [type(error) for error in errors] == [TransactionError]
+    assert (database.entries("key"), engine.pool.checkedout()) == ([], 0)  # type: ignore[attr-defined]
     engine.dispose()

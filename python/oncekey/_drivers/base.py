@@ -112,12 +112,12 @@ class Connection(ABC):
         Errors are ignored, because a lost connection rolls back too.
         """
 
-    def abandon(self) -> bool:
-        """Leaves the transaction to the application, if a rollback from another thread would be unsafe.
+    async def interrupt(self) -> None:
+        """Rolls back a handler's transaction. After a timeout, the handler may still be running in another thread."""
+        await self.rollback()
 
-        Returns whether it has done so. Otherwise the caller must roll back.
-        """
-        return False
+    def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:  # noqa: B027, because only a session can
+        """From now on, raises `TransactionError` in any caller that begins a transaction while `is_refused()`."""
 
     async def end_unclaimed(self) -> None:
         """Ends a transaction that failed to claim its key, so that the handler has not run in it."""

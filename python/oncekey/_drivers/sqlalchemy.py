@@ -5,6 +5,7 @@ from contextlib import nullcontext, suppress
 from copy import deepcopy
 from datetime import date
 from decimal import Decimal
+from threading import get_ident
 from typing import Any, NoReturn
 from uuid import UUID
 
@@ -32,7 +33,10 @@ from oncekey._errors import TransactionError, sqlstate
 _WATCHERS = "oncekey"
 # A key of `Session.info`. It is set once the session's open transaction has flushed objects.
 _HAS_FLUSHED = "oncekey.has_flushed"
+# The key in `Session.info` of the function that `refuse_transactions` was given.
+_IS_REFUSED = "oncekey.is_refused"
 
+_ABANDONED = "this handler's request has ended, and its transaction was rolled back"
 _READ_ONLY_TRANSACTION = "25006"
 
 
@@ -259,19 +263,28 @@ class OrmSession(_SqlalchemyConnection):
                 for instance, name, value in kept:
                     set_committed_value(instance, name, value)
 
-    def abandon(self) -> bool:
-        """Takes the session's connections out of their pools, so that closing the session closes them.
+    async def interrupt(self) -> None:
+        """Refuses the statements of other threads during the rollback, which returns the connection to its pool.
 
-        A rollback would return them to the pools while the handler's thread may still use them. That thread's next
-        write would then commit with another request's transaction.
+        A handler that has outlived its timeout could otherwise write on that connection after the ROLLBACK, and the
+        write would commit with the next request's transaction.
         """
-        if self.is_async or isinstance(self._session.bind, sqlalchemy.Connection):
-            return False
-        self._stop_watching()
-        for connection in connections_of(self._session):
-            with suppress(InvalidRequestError):  # The connection is already closed or lost.
-                connection.detach()
-        return True
+        own_thread = get_ident()
+
+        def refuse_other_threads(*_: object) -> None:
+            if get_ident() != own_thread:
+                raise TransactionError(_ABANDONED)
+
+        connections = connections_of(self._session)
+        for connection in connections:
+            event.listen(connection, "before_cursor_execute", refuse_other_threads)
+        await self.rollback()
+        for connection in connections:
+            event.remove(connection, "before_cursor_execute", refuse_other_threads)
+
+    def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:
+        self._session.info[_IS_REFUSED] = is_refused
+        event.listen(self._session, "after_transaction_create", _refuse_transaction)
 
     def _stop_watching(self) -> None:
         watchers = self._session.info.get(_WATCHERS, [])
@@ -283,6 +296,11 @@ class OrmSession(_SqlalchemyConnection):
         self._is_unused = False
         if vars(self._session).get("connection") == self._refuse_late_options:
             del self._session.connection
+
+
+def _refuse_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if session.info[_IS_REFUSED]():
+        raise TransactionError(_ABANDONED)
 
 
 class _LoadedAttributes:

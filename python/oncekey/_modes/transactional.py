@@ -86,7 +86,7 @@ class TransactionalExecution(Execution):
             self._connection.explain(error)
         if self._is_open:
             self._is_open = False
-            await self.store.run_on(self._connection, self._connection.rollback())
+            await self.store.run_on(self._connection, self._connection.interrupt())
 
     async def prepare_rendering(self) -> None:
         await self._connection.restart_if_broken()

@@ -6,6 +6,7 @@ from contextlib import suppress
 from oncekey._errors import TransactionError, logger
 from oncekey._messages import Request
 from oncekey._modes.transactional import TransactionalExecution
+from oncekey._operation import current_context
 from oncekey._options import Settings
 from oncekey._store.base import Store
 
@@ -41,9 +42,11 @@ class RouteTransaction(TransactionalExecution):
             raise self._connection.usage_error
 
     async def roll_back(self, error: BaseException | None = None) -> None:
-        # Cancelling a request, as a timeout does, cannot stop a `def` handler, which may still be using its session.
-        if isinstance(error, CancelledError) and self._is_open and self._connection.abandon():
-            self._is_open = False
+        if isinstance(error, CancelledError) and self._is_open and not self._connection.is_async:
+            # Keep this request from beginning another transaction. Cancelling it, as a timeout does, cannot stop the
+            # thread of a `def` handler. Nobody would end that thread's next transaction, or release its row locks.
+            request = current_context()
+            self._connection.refuse_transactions(lambda: current_context() is request)
         await super().roll_back(error)
 
     async def _prepare_rollback(self, status: int) -> None:
