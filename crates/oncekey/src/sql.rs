@@ -26,6 +26,8 @@ const NOT_INSTALLED: &str = "oncekey's schema is missing or outdated; call `Once
 const TOO_NEW: &str = "oncekey's schema no longer supports this release of the library; upgrade oncekey";
 const NOT_GRANTED: &str = "the application's role cannot call oncekey's functions; as their owner, run \
     `GRANT USAGE ON SCHEMA oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`";
+const ROLE_CHANGED: &str = "the closure switched to a role that cannot record the response; end it with `SET LOCAL \
+    ROLE NONE`, or with the role that it started with";
 const UNREADABLE: &str = "cannot read what oncekey's SQL functions returned; run `oncekey check` on the database";
 const ENDED: &str = "the closure ended oncekey's transaction; remove its COMMIT or ROLLBACK, because oncekey \
     commits the writes together with the key";
@@ -219,8 +221,14 @@ impl Statements {
         let has_body: &[u8] = if record.body.is_some() { b"1" } else { b"" };
         let (status, header_lines) = (record.status.as_str().as_bytes(), record.header_lines.as_bytes());
         let params = [id.as_bytes(), status, header_lines, has_body, record.body.unwrap_or_default()];
-        let is_current = is_true(&call::<D>(transaction, &self.complete, &params).await?);
-        if is_current { Ok(()) } else { Err(Error::usage(ENDED)) }
+        match call::<D>(transaction, &self.complete, &params).await {
+            Ok(is_current) if is_true(&is_current) => Ok(()),
+            Ok(_) => Err(Error::usage(ENDED)),
+            // The claim had the privileges, so the role has changed since, as for row-level security. A grant would
+            // let that role read the records of every scope.
+            Err(Error::Usage { message: NOT_GRANTED, source }) => Err(Error::Usage { message: ROLE_CHANGED, source }),
+            Err(error) => Err(error),
+        }
     }
 
     /// Fails if an earlier error has aborted the transaction. Its `COMMIT` would roll back, and report no error.

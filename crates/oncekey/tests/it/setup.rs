@@ -62,6 +62,20 @@ async fn role_needs_only_the_grants_that_the_error_names() {
 }
 
 #[tokio::test]
+async fn closure_that_switches_its_role_is_told_to_switch_back() {
+    let shop = Shop::open().await;
+    let (once, role) = (shop.once().await, format!("role_{}", shop.name));
+    shop.execute(&format!("CREATE ROLE {role}; GRANT ALL ON entries, entries_id_seq TO {role}")).await;
+    let steps = format!("sql SET LOCAL ROLE {role}, insert a");
+
+    let refused = send(&once, "k", &steps).await;
+    assert_eq!(refused.status, 500);
+    let fix = refused.text().split('`').nth(1).unwrap();
+    assert_eq!(send(&once, "k", &format!("{steps}, sql {fix}")).await.summary(), "201");
+    assert_eq!(shop.entries("k").await, 1);
+}
+
+#[tokio::test]
 async fn invalid_setting_panics_with_its_name_and_value() {
     type Change = fn(Once<PgPool>) -> Once<PgPool>;
     let once = Once::new(PgPool::pool("postgres://127.0.0.1:9/none", 1).await);
