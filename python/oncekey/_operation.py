@@ -50,7 +50,10 @@ class Operation:
         *args: P.args,
         **kwargs: P.kwargs,
     ) -> T:
-        """In a resumable route, commits `function(db, *args, **kwargs)` once. Later attempts get its result instead.
+        """Runs one step of a resumable route in a transaction, and saves the step's result together with its writes.
+
+        The step calls `function(db, *args, **kwargs)`. If an earlier attempt has already committed this step, the
+        function is not called again, and the saved result is returned.
 
         ```python
         operation = oncekey.current_operation()

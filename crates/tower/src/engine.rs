@@ -110,16 +110,18 @@ impl Engine {
 
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
-    /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within
-    /// `response_timeout` of its claim, if that is set. A call that fails open returns when its handler finishes.
+    /// A duplicate returns within the policy's `duplicate_wait`. If `response_timeout` is set, the call that executes
+    /// returns at most that long after it got its claim. A call that fails open (runs without a claim because the store
+    /// is down) returns when its handler finishes.
     pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
         self.run_with_id(call).map(|(_, result)| result)
     }
 
-    /// Like [`run`](Self::run), and also returns the ID of the record that answered the call. If the call followed a
-    /// redirect, that is a later record of the key, so the ID differs from `call.identity.id()`.
+    /// Like [`run`](Self::run), and also returns the ID of the record that answered the call.
+    ///
+    /// A request that follows a redirect has a record of its own, whose ID differs from `call.identity.id()`.
     pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (OperationId, CallResult)> + Send {
-        // Boxed so that the call does not enlarge each future that it passes through.
+        // Box the call, because it is large and would otherwise enlarge each future that it passes through.
         let mut call = Box::new(call);
         call.bound_durations();
         async move {
@@ -141,7 +143,8 @@ impl Engine {
         let arrived = Instant::now();
         let mut follower = None;
         let guard = loop {
-            // A cached reply is final. Redirects are never cached, so the call cannot belong to a later record.
+            // Answer from the replay cache if possible. The call is not handed back to be checked for redirects,
+            // because the cache never holds a redirect.
             if let Some(reply) = self.node.cache.reply_to(&call, self.node.clock.elapsed()) {
                 return (reply.into(), None);
             }
@@ -176,12 +179,12 @@ impl Engine {
         let recoverable = call.policy.can_recover(0, Duration::ZERO);
         let is_transactional = call.policy.transactional;
         let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
-        // Boxed early because spawning would copy this large future several times.
+        // Box the leader's future before spawning it, because `spawn` would copy the large future several times.
         let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call).await });
         self.node.executions.spawn(leader);
-        // Start counting `response_timeout` only once the claim is granted, so that a client that gets `in-progress`
-        // has a record to poll. The steps before the claim have their own time limits in the leader. A request that
-        // fails open never has a claim, so it waits for its response.
+        // Wait for the leader's result. If `response_timeout` passes first, stop waiting and reply `in-progress`,
+        // unless the application has already committed a response. That timeout starts only when the claim is granted,
+        // because a client that gets `in-progress` needs a record to poll.
         let result = match time_limit {
             None => receiver.await,
             Some(time_limit) => tokio::select! {
@@ -196,12 +199,12 @@ impl Engine {
                 }
             },
         };
-        // The channel closes without a result if the leader panicked. Dropping the leader ends its claim.
+        // If the leader panicked, the channel closes without a result. Report the outcome as unknown in that case.
         result.unwrap_or((Reply::Unknown { recoverable }.into(), None))
     }
 
-    /// Returns the record once `is_done` accepts it or `deadline` passes. Waiting holds no store
-    /// connection. Returns immediately if the waiter limit is reached.
+    /// Polls a record, and returns it once `is_done` returns true for it or `deadline` passes. No store connection is
+    /// held between polls. If too many calls are already waiting, returns the record without waiting.
     pub(crate) async fn wait_for_record(
         &self,
         id: OperationId,
@@ -244,7 +247,7 @@ impl Engine {
         self.node.store.clone()
     }
 
-    /// Returns the owner ID of this process.
+    /// Returns the random ID that identifies this node as the owner of its claims.
     pub fn owner(&self) -> OwnerId {
         self.node.lease.owner
     }
@@ -259,15 +262,18 @@ impl Engine {
         self.node.cache.invalidate(id);
     }
 
-    /// Returns whether the store's clock agreed with this node's elapsed time when the node last read
-    /// it. Records do not expire while that clock is ahead.
+    /// Returns whether the store's clock was trusted when this node last read it.
+    ///
+    /// The clock is not trusted while it has jumped ahead, compared with the node's own monotonic clock. The node then
+    /// treats no record as expired.
     pub fn trusts_clock(&self) -> bool {
         self.node.lease.store_time.is_trusted()
     }
 
-    /// Like [`trusts_clock`](Self::trusts_clock), but checks `now`, a reading that the caller has just
-    /// taken from the store's clock. This detects a jump that the node has not seen yet. Sweeping with
-    /// an untrusted reading can delete unexpired records.
+    /// Returns whether `now`, a time that the caller has just read from the store's clock, can be trusted.
+    ///
+    /// Unlike [`trusts_clock`](Self::trusts_clock), this detects a forward jump of that clock which the node has not
+    /// seen yet. A sweep that used such a time could delete records that have not expired.
     pub fn is_store_time_trusted(&self, now: Timestamp) -> bool {
         self.node.lease.store_time.would_trust(now, self.node.clock.elapsed())
     }

@@ -109,7 +109,8 @@ class DjangoConnection(Connection):
             return self.native.connection is not None and not self.native.autocommit
         if _depth(self.native) <= _outer_depths.get(self.native, 0):
             return False
-        # Django refuses a durable block inside any atomic block except a `TestCase`'s, which is what we want to know.
+        # Find out who opened the current atomic block, by trying to enter a durable block. Django allows that inside
+        # the blocks of a `TestCase`, but raises `RuntimeError` inside a block that the application opened.
         try:
             with transaction.atomic(using=self.native.alias, savepoint=False, durable=True):
                 return False

@@ -142,7 +142,8 @@ def _settle_atomic_request(status: int, outcome: Outcome, declared: Outcome | No
         # The view was rolled back, so let a retry run. Still commit what middleware wrote afterwards, such as a row in
         # an error log.
         return Decision("released", commits=True)
-    # A 408 frees the key too, because clients would take a replayed 408 for a refusal, and move on to a new key.
+    # Free the key if the outcome allows a retry, and also after a 408 whose outcome the view did not declare. If the
+    # 408 were replayed, clients would conclude that the operation was refused, and send it again with a new key.
     if outcome in ("failed", "released") or (status == 408 and declared is None):
         # Free the key. If rendering failed, roll back too: the status then comes from an error handler, so the view
         # never asked for a retry that would repeat its writes.

@@ -219,8 +219,8 @@ class Store(ABC):
                 self._remove(write)
                 continue
             try:
-                # Use READ COMMITTED (`is_atomic`) whatever the database's default is. With an older snapshot, `abandon`
-                # could miss the claim that it must undo.
+                # `is_atomic` runs the write at READ COMMITTED, whatever the database's default is. The write may have
+                # to undo a claim that has only just committed, and a stricter isolation level could hide that claim.
                 if await self.call("complete", write.work, is_atomic=True):
                     self._remove(write)
             except (StoreError, ConfigurationError):

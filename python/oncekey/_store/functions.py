@@ -214,7 +214,10 @@ class Functions:
     async def complete_any_attempt(
         self, connection: Connection, operation_id: str, response: Response, settings: Settings, first_token: str
     ) -> bool:
-        """Like `complete`, for the success of any attempt of a resumable operation."""
+        """Records the response of a resumable operation, even if a later attempt has claimed its key since.
+
+        `first_token` is the token of the operation's first attempt. Returns False if the operation has already ended.
+        """
         lines, body = _recorded_parts(response, settings)
         row = await self._call(
             connection, _COMPLETE_ANY_ATTEMPT, operation_id, first_token, response.status, lines, body

@@ -192,10 +192,10 @@ def _forget_stream(**_: object) -> None:
 
 
 def _drain_unsent_stream(**_: object) -> None:
-    """Drains the request's stream if nothing has read it to its end, when the request finishes.
+    """Reads the unsent rest of a streamed response, so that its outcome is recorded. Runs on `request_finished`.
 
-    Django never calls `close` on a response that other middleware has replaced, or was still handling when the client
-    disconnected. Its operation would otherwise never be recorded.
+    The response's `close` method normally does this. But Django never calls `close` if other middleware replaced the
+    response, or if the client disconnected while middleware was still handling the response.
     """
     stream: Stream | None = getattr(_serving, "stream", None)
     _forget_stream()

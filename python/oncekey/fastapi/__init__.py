@@ -37,10 +37,10 @@ __all__ = ["Idempotency"]
 
 
 class _MethodParameter:
-    """Turns a missing call, as in `Depends(idempotency.resumable)`, into a clear error.
+    """Raises a clear error if the application forgets the parentheses in `Depends(idempotency.resumable())`.
 
-    It annotates a parameter of those methods. FastAPI asks Pydantic for that parameter's schema only if the method
-    itself was passed to `Depends`.
+    This class annotates the `scope` parameter of `resumable`, `transactional` and `with_options`. If such a method is
+    passed to `Depends` without being called, FastAPI asks Pydantic for the parameter's schema, which raises the error.
     """
 
     def __get_pydantic_core_schema__(self, *_: object) -> Any:

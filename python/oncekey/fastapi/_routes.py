@@ -30,7 +30,10 @@ class Protection:
     """
 
     is_fallback = False
-    """Whether `route_class` added this dependency, so that any other oncekey dependency on the route replaces it."""
+    """Whether this is the default dependency that `route_class` adds to every route of a router.
+
+    If a route also has an explicit oncekey dependency, the explicit one is used instead.
+    """
 
     overridden: frozenset[str] = frozenset()
     """The names of the arguments that were passed to `with_options`, `resumable` or `transactional`."""

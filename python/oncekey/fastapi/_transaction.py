@@ -43,8 +43,9 @@ class RouteTransaction(TransactionalExecution):
 
     async def roll_back(self, error: BaseException | None = None) -> None:
         if isinstance(error, CancelledError) and self._is_open and not self._connection.is_async:
-            # Keep this request from beginning another transaction. Cancelling it, as a timeout does, cannot stop the
-            # thread of a `def` handler. Nobody would end that thread's next transaction, or release its row locks.
+            # The request was cancelled, for example by a timeout, but a `def` handler keeps running in its thread. Stop
+            # the handler from beginning another transaction on this session. Nobody would end that transaction, so its
+            # row locks would stay held.
             request = current_context()
             self._connection.refuse_transactions(lambda: current_context() is request)
         await super().roll_back(error)
@@ -58,8 +59,8 @@ class RouteTransaction(TransactionalExecution):
 
     async def _warn_of_lost_writes(self, route: tuple[str, str], status: int) -> None:
         has_writes = False
-        # The query fails if the transaction is aborted. Do not warn then, because the header could not have kept its
-        # writes.
+        # Ask whether the transaction has written anything. The query fails if the transaction is aborted. Skip the
+        # warning in that case: it recommends `Oncekey-Outcome: completed`, which cannot save an aborted transaction.
         with suppress(Exception):
             has_writes = await self.store.run_on(self._connection, self._connection.has_writes(self.settings.schema))
         # Check again, because another request may have logged the warning during the query.

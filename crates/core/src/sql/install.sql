@@ -1,7 +1,7 @@
 DO $install$
 DECLARE
-    -- The types name their schema, because they are resolved before the search path is changed below. `integer` is a
-    -- keyword, so it needs no schema.
+    -- These types are qualified with `pg_catalog`, because PostgreSQL resolves them with the caller's search path,
+    -- which is not trusted. `integer` is a keyword, so it needs no schema.
     callers_path pg_catalog.text := pg_catalog.current_setting('search_path');
     callers_lock_timeout pg_catalog.text := pg_catalog.current_setting('lock_timeout');
     installed integer;
@@ -14,9 +14,11 @@ BEGIN
 PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 PERFORM pg_advisory_xact_lock({INSTALL_LOCK});
 
--- Query the catalog to see what is installed. `to_regclass` uses a cache, and could miss what another installer
--- committed while we waited for the lock. Also avoid CREATE SCHEMA IF NOT EXISTS, which needs the CREATE privilege on
--- the database even if the schema exists.
+-- Create the schema if it is missing. CREATE SCHEMA IF NOT EXISTS would need the CREATE privilege on the database even
+-- if the schema exists.
+--
+-- This check and the later ones query the catalog directly. Functions such as `to_regclass` use a cache, and could miss
+-- what another installer committed while we waited for the lock.
 IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '{NAME}') THEN
     CREATE SCHEMA "{NAME}";
 END IF;
@@ -31,8 +33,9 @@ IF EXISTS (
     SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
     WHERE relname = 'oncekey_schema' AND nspname = '{NAME}'
 ) THEN
-    -- Read the version from the view if this role may, and otherwise through the functions. The role of a gateway may
-    -- only have access to the tables, and the role of an application only to the functions.
+    -- Read the installed version from the view if the current role has access to it, and otherwise through the
+    -- functions. Both ways are needed, because a gateway's role may have access only to tables, and an application's
+    -- only to functions.
     IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
         SELECT version, oldest_supported_version INTO STRICT installed, oldest_supported FROM oncekey.oncekey_schema;
     ELSE
@@ -48,8 +51,8 @@ IF EXISTS (
 END IF;
 
 IF installed IS NULL OR installed < {VERSION} THEN
-    -- Refuse to install if an untrusted role has or can create functions in the schema. PostgreSQL could call a
-    -- function of that role instead of ours with the same name.
+    -- Refuse to install if an untrusted role owns functions in the schema, or can create some. That role could add an
+    -- overload of one of our functions, and PostgreSQL could call the overload instead of ours.
     other := ({UNTRUSTED_CREATOR});
     IF other IS NOT NULL THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = concat(

@@ -1,26 +1,29 @@
 -- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
 
--- Holds the marker with which `oncekey copy` flags this store, for example as a retired source or an incomplete
--- destination. The table has at most one row, and is empty until the store takes part in a copy.
+-- Holds this store's status in `oncekey copy`, the command that moves records between stores. For example, the marker
+-- says that the store has been replaced, or is still being filled. The table has at most one row, and is empty until
+-- the store takes part in a copy.
 CREATE TABLE oncekey.idempotency_copy (
     one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
     marker TEXT
 );
 
--- This view returns the version of the schema, and the oldest version whose processes can still use the schema. It also
--- shows that the tables belong to oncekey. It is a view because a row in a table would be lost by TRUNCATE, or by a
--- dump without data.
+-- Creates the view `oncekey_schema`. It returns the installed schema version, and the oldest version that a client may
+-- have been built for and still work. The versions are in a view because a row in a table would be lost by TRUNCATE, or
+-- by a dump without data.
 {VERSION_VIEW}
 
 -- One row per operation.
 --
--- The columns are ordered by alignment, so that rows need no padding. The table has no CHECK
--- constraints, because PostgreSQL prepares them again for every statement. The store validates each
--- row when it reads it instead.
+-- The columns are ordered by the alignment of their types, so that PostgreSQL adds no padding between them.
+--
+-- The table has no CHECK constraints, because PostgreSQL would prepare them again for every statement. The Rust store
+-- validates each row when it reads the row instead.
 CREATE TABLE oncekey.idempotency_keys (
     -- The operation ID. It is derived from the namespace, scope and key, and verified on every read.
     id UUID NOT NULL PRIMARY KEY,
-    -- The sequence number of the current claim, which orders listings. It is negative in a copied record.
+    -- The sequence number of the current claim. Lists of records are sorted by this column. It is negative if
+    -- `oncekey copy` imported the record from another store.
     claim_no BIGINT NOT NULL,
 
     -- When the first claim was made, when the current claim was made, and when that claim expires.
@@ -31,8 +34,8 @@ CREATE TABLE oncekey.idempotency_keys (
     -- `expires_at` but no `completed_at` is an in-transaction claim that has no response yet (see `_insert_claim`).
     completed_at TIMESTAMPTZ,
     expires_at TIMESTAMPTZ,
-    -- How long a claim, a finished record and an unknown record last. They are copied from the route, so that any
-    -- process can expire the record without knowing the route.
+    -- How long a claim stays valid, how long a finished record is kept, and how long an unknown record is kept. They
+    -- are copied from the route's settings, so that any process can expire the record without knowing those settings.
     claim_ttl_micros BIGINT NOT NULL,
     ttl_micros BIGINT NOT NULL,
     unknown_ttl_micros BIGINT NOT NULL,
@@ -62,26 +65,28 @@ CREATE TABLE oncekey.idempotency_keys (
     route TEXT NOT NULL,
     method TEXT NOT NULL,
     path TEXT NOT NULL,
-    -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
+    -- Why the outcome is unknown. If the state is `processing`, this is why the outcome of an earlier attempt is
+    -- unknown.
     cause TEXT,
 
-    -- The recorded response. `_encode_head` shows the format of the head. If there is a status but the body is NULL,
-    -- the body was not stored, for example because it was too large. That differs from an empty body.
+    -- The recorded response. The head holds the status and headers, in the format of `_encode_head`. A NULL body in a
+    -- row that has a status means that the body was not stored, for example because it was too large.
     response_head BYTEA,
     response_body BYTEA,
 
-    -- The token of the first attempt of a resumable operation, or NULL for any other operation. It stays the same in
-    -- later attempts, and so tells this operation from a later use of the same key.
+    -- The token of the first attempt of a resumable operation, or NULL for any other operation. Later attempts leave it
+    -- unchanged. It distinguishes this operation from a new one that uses the same key after this record is gone.
     first_token UUID,
     -- TRUE once `oncekey._report_unknown` has returned the operation, and NULL until then.
     reported BOOLEAN
 ) WITH (
-    -- Keep a tenth of each page free, so that a row can stay on its page when a small response is added to it.
-    -- Otherwise the row would move to another page, and vacuum would offer the gap to the next claim. Each such reuse
-    -- of a page would write the whole page to the WAL.
+    -- Keep a tenth of each page free, so that a row can stay on its page when a small response is added to it. A row
+    -- that moves leaves a gap, which a later claim fills. That is costly, because PostgreSQL then often writes the
+    -- whole old page to the write-ahead log (WAL).
     fillfactor = 90,
-    -- Vacuum when about a tenth of the rows are dead. Each operation leaves two dead rows: its claim and its swept
-    -- record. Every vacuum rewrites most of the primary key index, so more frequent runs would mainly add WAL.
+    -- Vacuum when about a tenth of the rows are dead. Each operation leaves two dead rows: one when its claim is
+    -- updated, and one when its record is deleted. Vacuuming more often would mainly add writes, because every vacuum
+    -- rewrites most of the primary key index.
     autovacuum_vacuum_scale_factor = 0.1,
     autovacuum_vacuum_insert_scale_factor = 0.05,
     autovacuum_analyze_scale_factor = 0.05
@@ -95,27 +100,27 @@ CREATE SEQUENCE oncekey.idempotency_claims OWNED BY oncekey.idempotency_keys.cla
 -- The indexes are partial, so that each write updates few of them. A `processing` row is only in the first index, and a
 -- finished row is in the next two. A query can use a partial index only if it repeats the WHERE condition.
 
--- Running claims, for sweeps, gauges and listings. A `processing` row never has an expiry, so the second condition
--- excludes no rows. Its purpose is to hide this index from statements that look up a running claim by its ID, which
--- should use the primary key.
+-- Finds running claims, for sweeps, metrics and lists of records. `expires_at IS NULL` is true of every `processing`
+-- row. It is here so that only queries that repeat it can use this index. Queries that look up a running claim by its
+-- ID omit it, and so use the primary key.
 CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys (deadline)
     WHERE state = 'processing' AND expires_at IS NULL;
--- All other records, in the order of listings.
+-- Finds the records that are not `processing`, sorted by `claim_no`, which is the order in which operators list them.
 CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no) WHERE state <> 'processing';
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
--- Unknown records, which are few and need an operator. The column `reported` lets `oncekey._report_unknown` skip the
--- records that it has already returned, without reading their rows. A separate index for that would slow down every
--- claim.
+-- Finds unknown records, which are few and need an operator. The index includes `reported`, so that
+-- `oncekey._report_unknown` can skip the records that it has already returned without reading their rows.
 CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no, reported) WHERE state = 'unknown';
 
--- Node leases. A missing row is equivalent to an expired lease.
+-- The lease of each node. The node's heartbeats move `alive_until` forward. A node without a row counts as dead.
 CREATE TABLE oncekey.idempotency_nodes (
     owner BYTEA NOT NULL PRIMARY KEY CHECK (octet_length(owner) = 16),
     alive_until TIMESTAMPTZ NOT NULL
 ) WITH (fillfactor = 50);
 
--- The claims that `oncekey._abandon` has undone. If a delayed call makes such a claim later, it is not granted.
+-- The tokens of the claims that `oncekey._abandon` has undone. A delayed call that tries to claim with one of these
+-- tokens is refused.
 CREATE TABLE oncekey.idempotency_abandoned (
     id UUID NOT NULL,
     token UUID NOT NULL,
@@ -125,9 +130,9 @@ CREATE TABLE oncekey.idempotency_abandoned (
 
 CREATE INDEX idempotency_abandoned_expiry ON oncekey.idempotency_abandoned (expires_at);
 
--- Links the record of each step to the resumable operation that ran the step. A sweep deletes the step once the record
--- of the operation is gone. A fixed expiry would not work, because retries and resolutions can prolong the operation
--- without limit.
+-- Links the record of each step to the resumable operation that ran the step. A sweep deletes the step's record once
+-- the operation's record is gone. Steps cannot have a fixed expiry, because retries and operators can extend the life
+-- of the operation without limit.
 CREATE TABLE oncekey.idempotency_steps (
     id UUID NOT NULL PRIMARY KEY,
     operation_id UUID NOT NULL,
@@ -137,20 +142,20 @@ CREATE TABLE oncekey.idempotency_steps (
 
 CREATE INDEX idempotency_steps_due ON oncekey.idempotency_steps (check_at);
 
--- The audit log. Each entry is written by the statement that makes the change. It copies the
--- record's identity because the record may be deleted.
+-- The audit log of the changes that operators make. Each entry commits together with its change. The entry includes the
+-- record's scope and key, because the record itself may be deleted.
 CREATE TABLE oncekey.idempotency_audit (
-    -- The sequence number, which orders listings.
+    -- The sequence number of the entry. The log is listed in the order of this column.
     seq BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     -- When the change was made.
     created_at TIMESTAMPTZ NOT NULL,
-    -- The operation ID of the affected record, or NULL for a sweep.
+    -- The operation ID of the changed record, or NULL if the entry is for a sweep that an operator started.
     id UUID,
     -- The record's namespace. For a sweep, the namespace of the operator who started it.
     namespace TEXT COLLATE "C" NOT NULL,
-    -- The operator and the change.
+    -- Who made the change, and what changed.
     entry JSONB NOT NULL
 );
 
--- The history of one record.
+-- Finds the audit entries of one record.
 CREATE INDEX idempotency_audit_record ON oncekey.idempotency_audit (id) WHERE id IS NOT NULL;

@@ -47,14 +47,14 @@ pub struct Attempt {
     #[doc(hidden)]
     pub policy: Arc<Policy>,
     pub(crate) identity: Identity,
-    /// The ID of the key's first record. It differs from `id` if this request followed a redirect. The HTTP layer sets
-    /// it.
+    /// The operation ID that is derived from the key alone. If this request followed a redirect, it has a separate
+    /// record, and `id` differs from this ID. The HTTP layer sets this field.
     pub(crate) first_id: Option<OperationId>,
     pub(super) token: Token,
     pub(super) lease: Arc<Lease>,
     pub(super) flight: Weak<Flight>,
-    /// This node's elapsed time just before its last successful heartbeat before the claim. For one lease period from
-    /// then, the claim is known to be valid without asking the store.
+    /// When the node sent its last successful heartbeat before the claim, on the node's monotonic clock. For one lease
+    /// period from then, the claim is known to be valid without asking the store.
     pub(super) heartbeat_at: Duration,
     /// For a webhook, the hash of the request's body, which is recorded with the response.
     pub(crate) request_digest: Option<Arc<str>>,
@@ -102,10 +102,10 @@ impl Attempt {
     /// The check passes at once if the claim was confirmed less than one lease period ago, including any time for which
     /// the machine was suspended. Otherwise it asks the store whether the claim is still valid.
     ///
-    /// The result holds for the remainder of the lease. If the process pauses for longer before
-    /// sending, other nodes see the outcome as unknown. Under `on_unknown = "hold"`, they do not
-    /// execute it unless an operator resolves the record as `failed`. Under `retry`,
-    /// another node may take over, and the operation then executes twice with the same key.
+    /// A successful check holds only until the lease expires. If the process pauses for longer than that before it
+    /// sends the request, other nodes see the outcome as unknown. With `on_unknown = "hold"`, they do not execute the
+    /// operation unless an operator resolves the record as `failed`. With `on_unknown = "retry"`, another node may
+    /// claim the key, and the operation then executes twice.
     pub async fn begin(&self) -> Result<(), NotExecuted> {
         fault::point("before_send").await;
         if !self.lease.is_recent(self.heartbeat_at) {
@@ -119,8 +119,8 @@ impl Attempt {
     /// Asks the store whether the claim is still valid. It renews the lease before it reads the record, so that a valid
     /// claim stays valid for a full lease period.
     ///
-    /// An expired claim is rejected whatever `on_unknown` says, because an operator or a node with newer settings could
-    /// let the operation run a second time.
+    /// Fails if the claim has expired, even if the route's `on_unknown` setting forbids a second attempt. An operator,
+    /// or a node with newer settings, could still allow one, and the operation would then run twice.
     async fn revalidate(&self) -> Result<(), NotExecuted> {
         let Lease { store, clock, owner, duration, .. } = &*self.lease;
         let requested_at = clock.elapsed();

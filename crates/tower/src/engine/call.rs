@@ -67,10 +67,11 @@ pub trait Handler: Send + Sync {
     /// Computes the request's fingerprint under an existing record's recipe.
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint;
 
-    /// Returns whether this request follows the last of `redirects`, which are the key's records so far.
+    /// Returns whether this request is the one that a client sends when it follows the last redirect in `redirects`.
+    /// Those are the redirects that were recorded for this key, oldest first.
     ///
-    /// After `true`, the request executes in the key's next record. So this must return `false` for a retry of any
-    /// request that was redirected, or that request would execute twice.
+    /// If this returns `true`, the request executes under a separate record. So it must return `false` for a retry of a
+    /// request that got one of the redirects, or that request would execute twice.
     fn follows(&self, _redirects: &[RecordSnapshot]) -> bool {
         false
     }
@@ -92,14 +93,14 @@ pub struct AttemptResponse {
     pub stream: Option<ResponseStream>,
 }
 
-/// A response and what it says about its operation.
+/// A response, together with the outcome that it indicates for its operation, such as completed or failed.
 pub struct Classified {
     /// The response to record and replay.
     pub response: Arc<RecordedResponse>,
     /// The outcome that the response stands for, derived from its status or declared by the handler.
     pub class: ResponseClass,
-    /// Whether the response is a success or the handler declared its `class`. If an earlier
-    /// attempt has an unknown outcome, only such a response takes the record out of `unknown`.
+    /// Whether the response is a success, or the handler declared its `class` explicitly. If an earlier attempt left
+    /// the outcome unknown, the record stays `unknown` unless this is true.
     pub conclusive: bool,
 }
 
@@ -122,7 +123,7 @@ pub enum CallResult {
     },
     /// The store failed, and the request was forwarded without a claim or a record.
     FailedOpen(Result<Box<Response<ResponseBody>>, Failure>),
-    /// This call has no response of its own.
+    /// The call gets a replay or a problem, instead of a response from its own handler.
     Reply(Reply),
 }
 
@@ -132,6 +133,6 @@ impl From<Reply> for CallResult {
     }
 }
 
-/// A call's result. If the handler was not used, the call may be handed back too, so that it can continue in the key's
-/// next record after a redirect.
+/// A call's result, and possibly the call itself if its handler has not run. The call is handed back because it may be
+/// following a redirect, and must then run again under a separate record.
 pub(super) type Answer = (CallResult, Option<Box<Call>>);

@@ -17,9 +17,9 @@ use super::reply::Reply;
 pub(super) struct DecisionContext {
     /// Whether the request matches the record's fingerprint.
     pub(super) is_same_request: bool,
-    /// Whether the time in the snapshot may be used to expire the record.
+    /// Whether the store's clock is trusted. If it has jumped ahead, the record is not treated as expired.
     pub(super) trust_clock: bool,
-    /// Whether the call waited for the record's latest execution.
+    /// Whether the call waited while the record's latest attempt was running.
     pub(super) waited: bool,
 }
 
@@ -40,13 +40,13 @@ pub(super) struct Reclaim {
     /// Why an earlier attempt may have taken effect. The new claim keeps this cause. Otherwise a retry that fails would
     /// turn an `unknown` record into a `failed` one.
     pub(super) cause: Option<Cause>,
-    /// The time since the operation's first claim, when the record was read.
+    /// How old the operation was when this node read the record, counted from the operation's first claim.
     pub(super) age: Duration,
 }
 
-/// Returns whether a live owner is executing the record.
+/// Returns whether the record is `processing` under a claim that is still valid.
 pub(super) fn is_running(found: &RecordSnapshot) -> bool {
-    // Whether the clock is trusted makes no difference here, because a running record never expires.
+    // The last argument, `trust_clock`, makes no difference here. It only affects the expiry of finished records.
     effective_state(&found.record, found.now, found.owner_alive, false) == EffectiveState::Processing
 }
 
@@ -58,9 +58,12 @@ pub(super) fn completed_response(found: RecordSnapshot, fingerprint: &Fingerprin
 
 /// Chooses the next action for a call that found a record. Does no I/O, clock reads or logging.
 ///
-/// The order of the checks matters. Expiry comes first, so that an expired record is replaced even if it is unreadable.
-/// Readability is next, because an encrypted fingerprint cannot be compared. The fingerprint comes before the state, so
-/// that a different request learns nothing about the record.
+/// The checks are made in this order:
+///
+/// 1. Has the record expired? Then it is replaced, even if it is unreadable.
+/// 2. Is it readable? An encrypted fingerprint cannot be compared.
+/// 3. Does the fingerprint match? A different request must learn nothing about the record.
+/// 4. What is its state?
 pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Policy) -> Decision {
     use EffectiveState::{Abandoned, Absent, Completed, Failed, Processing, Unknown};
 
@@ -85,8 +88,8 @@ pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Polic
 
         // A call that waited for the failed attempt gets its response. A call that arrives later executes again.
         (Failed, Some(response)) if cx.waited => replay(response),
-        // Failed and abandoned attempts are safe to repeat, whatever `on_unknown` says. An abandoned transaction has
-        // not committed, and cannot commit once the new claim has replaced its token.
+        // Execute again, whatever the `on_unknown` setting is. A failed attempt had no effect. `Abandoned` means that a
+        // claim expired before its transaction committed, and the new claim stops that transaction from committing.
         (Failed | Abandoned, _) => reclaim,
 
         (Processing, _) => Decision::WaitForOwner,
@@ -96,8 +99,8 @@ pub(super) fn decide(found: &RecordSnapshot, cx: DecisionContext, policy: &Polic
         (Unknown, _) if record.cause == Some(Cause::NotCommitted) => {
             Decision::Reply(Reply::Unknown { recoverable: false })
         }
-        // A call that waited for the execution only reports the unknown outcome. Recovery under
-        // `on_unknown` is left to the client's next retry (protocol rule E7).
+        // A call that waited for the attempt reports the unknown outcome, and does not execute. If `on_unknown` allows
+        // another attempt, the client's next retry makes it (protocol rule E7).
         (Unknown, _) if cx.waited => {
             Decision::Reply(Reply::Unknown { recoverable: policy.can_recover(record.attempts, age) })
         }

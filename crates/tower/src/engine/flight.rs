@@ -33,8 +33,9 @@ pub(super) enum Phase {
 /// The concurrent calls for one record.
 pub(super) struct Flight {
     pub(super) id: OperationId,
-    /// The leader's phase, and the fingerprint that followers must match. That is the leader's fingerprint at first,
-    /// and the record's once the leader has found a matching record.
+    /// The leader's phase, and the fingerprint that a follower must match to share the leader's reply. This starts as
+    /// the fingerprint of the leader's request. If the leader finds a matching record, it becomes that record's
+    /// fingerprint.
     state: Mutex<(Phase, Fingerprint)>,
     changed: Notify,
 }
@@ -44,12 +45,12 @@ impl Flight {
         self.state.lock().clone()
     }
 
-    /// Completes at the first change of phase after this call.
+    /// Returns a future that completes the next time the leader's phase changes.
     pub(super) fn changed(&self) -> Notified<'_> {
         self.changed.notified()
     }
 
-    /// Returns when this node got its claim, if it is executing the operation.
+    /// Returns the time at which this node got its claim, or `None` if it is not executing the operation.
     fn executing_since(&self) -> Option<Instant> {
         if let Phase::Executing(since) = self.state.lock().0 { Some(since) } else { None }
     }

@@ -19,8 +19,8 @@ const FIRST_COMMIT_CHECK_DELAY: Duration = Duration::from_millis(100);
 
 const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
 
-/// The state of a waiting call. The call keeps this state if it has to join a new flight, so that it keeps its waiter
-/// slot and its deadline.
+/// The state of a waiting call. It is reused if the call has to join a new flight, so that the call keeps its deadline
+/// and its place among the limited number of waiters.
 pub(super) struct Follower<'a> {
     node: &'a Node,
     call: &'a Call,
@@ -47,8 +47,8 @@ impl<'a> Follower<'a> {
 
     /// Returns the time at which the call stops waiting.
     ///
-    /// On a route with `response_timeout`, a longer limit applies while the leader is still claiming. Otherwise the
-    /// call could reply `in-progress`, and send its client to poll a record that may never exist.
+    /// On a route with `response_timeout`, the call waits longer while the leader has no claim yet. A call that stops
+    /// waiting replies `in-progress`, which tells its client to poll the record, and that record may never be created.
     fn deadline(&self, phase: &Phase) -> Instant {
         let timing = &self.call.policy.timing;
         let awaits_claim = timing.response_timeout.is_some() && matches!(phase, Phase::Claiming);
@@ -65,8 +65,8 @@ impl<'a> Follower<'a> {
             let is_same_request = self.call.matches(&fingerprint);
             match phase {
                 Phase::Ended(reply) => return reply.filter(|_| is_same_request),
-                // While the leader is claiming, do not reject a call whose fingerprint differs from the leader's. The
-                // store may have a record with older fingerprint settings, under which the call matches.
+                // Keep waiting, even if this call's fingerprint differs from the leader's. The leader may yet find a
+                // record that was hashed with an older recipe, and this call may match that record.
                 Phase::Claiming => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}

@@ -36,7 +36,8 @@ pub(super) fn updater(store: StoreHandle, flights: Flights) -> impl Future<Outpu
                 Ok(Err(error)) => tracing::debug!(%error, "cannot read store gauges"),
                 Err(_) => tracing::debug!("reading store gauges timed out"),
             }
-            // Include local claims, because the store may be unavailable or only sample its records.
+            // Also consider the claims that this node is executing. The store's answer may lack them, because the query
+            // can fail or read only a sample of the records.
             let oldest_local = flights.executions().into_iter().min().map(|started| started.elapsed());
             oldest_processing.set(oldest_claim.max(oldest_local).unwrap_or_default());
             sleep(POLL_INTERVAL).await;

@@ -16,23 +16,24 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 /// How long a claim is watched. With default settings, Linux retransmits for about 15 minutes.
 const WATCH_FOR: Duration = Duration::from_hours(1);
 
-/// The maximum number of watched claims. When the list is full, new claims are not added. Claims
-/// from the start of an outage are the most likely to arrive late, because they were written to a
-/// connection that was still open.
+/// The maximum number of watched claims. When the list is full, it keeps its old claims and takes no new ones. The old
+/// claims are the most likely to arrive late, because they were sent at the start of the outage, on a connection that
+/// was still open.
 const MAX_WATCHED: usize = 50_000;
 
 /// Records per query.
 const BATCH_SIZE: usize = 500;
 
-/// A claim with an unacknowledged write (a *copy*) that may still reach the store.
+/// A claim that was sent to the store without being acknowledged. That write may still arrive, as a *late copy*.
 #[derive(Clone, Copy)]
 pub(super) struct LateClaim {
     id: OperationId,
     token: Token,
     /// The event that ends the claim once it has arrived.
     cleanup: Event,
-    /// The store's time when the attempt's outcome was written. A record that was created before then is the real one
-    /// and must be kept. With `None`, any open record with the token is a late copy.
+    /// The store's time when the attempt's outcome was written. A record created before this time belongs to the
+    /// attempt that ran, and must be kept. If this is `None`, any unfinished record with the token counts as a late
+    /// copy.
     recorded_at: Option<Timestamp>,
 }
 
@@ -42,13 +43,13 @@ impl LateClaim {
         Self { id, token, cleanup, recorded_at: None }
     }
 
-    /// Describes a claim whose attempt ended with `event` at the store time `at`.
+    /// Describes a claim whose attempt has ended with `event`. `at` is the store's time when that outcome was written.
     ///
-    /// Returns `None`, so that the claim is not watched, if the operation may have taken effect and `at` is unknown.
-    /// Without that time, the real record could be mistaken for a late copy and deleted.
+    /// Returns `None`, so that the claim is not watched, if the operation may have taken effect and `at` is `None`.
+    /// Without that time, the attempt's own record could be mistaken for a delayed write of the claim, and be deleted.
     pub(super) fn finished(id: OperationId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
-        // `Release` and `Fail` do not need the time. After them a retry may execute anyway, so deleting the real record
-        // by mistake cannot cause an extra execution.
+        // For `Release` and `Fail`, watch the claim even if `at` is `None`. These events already allow a retry to
+        // execute, so deleting the attempt's own record by mistake cannot cause an extra execution.
         let recorded_at = match event {
             Event::Release => None,
             Event::Fail => at,
@@ -59,8 +60,8 @@ impl LateClaim {
 
     fn has_arrived(&self, record: &Record) -> bool {
         let is_open = transition(Some(record.state), self.cleanup, true).is_ok();
-        // A record created before the outcome was written is the original, not a late copy. It can
-        // be `processing` again if a failover lost the outcome, and must not be deleted.
+        // Only a record that was created after the outcome was written can come from a delayed write. An older record
+        // belongs to the attempt that ran, and must be kept, even if a failover has made it `processing` again.
         let is_copy = self.recorded_at.is_none_or(|at| record.state == State::Processing && record.times.created > at);
         record.token == self.token && is_open && is_copy
     }
@@ -77,8 +78,8 @@ impl LateClaims {
         Self { store, watched: Mutex::default() }
     }
 
-    /// Adds a claim to the watch list. The claim stays on the list even after a late copy has been ended, because more
-    /// copies may arrive.
+    /// Adds a claim to the list that the node checks at intervals. The claim stays on the list even after one delayed
+    /// write of it has been found and ended, because the claim may have been sent several times.
     pub(super) fn watch(&self, claim: LateClaim) {
         let mut watched = self.watched.lock();
         if watched.len() < MAX_WATCHED {
@@ -88,7 +89,7 @@ impl LateClaims {
         }
     }
 
-    /// Returns whether the record is a late copy of a watched claim, which the next check will end.
+    /// Returns whether the record was created by a delayed write of a watched claim. The next check ends such a claim.
     pub(super) fn will_end(&self, record: &Record) -> bool {
         self.watched.lock().iter().any(|(_, claim)| claim.has_arrived(record))
     }

@@ -38,11 +38,12 @@ use crate::body::ResponseBody;
 use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
-/// The time limit for one poll of a record that another node owns. After it, the leader checks whether its caller is
-/// still waiting.
+/// The time limit for one poll of a record that another node owns. When a poll times out, the leader checks that its
+/// caller is still waiting before it polls again.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The pause after a failed poll, and before another try to replace a record that the store refused to replace.
+/// How long the leader pauses before it tries again, after a poll has failed or the store has refused to replace a
+/// record.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(super) struct Leader<'a> {
@@ -53,8 +54,8 @@ pub(super) struct Leader<'a> {
     caller: Caller,
     /// The upstream's response, until it is sent to the caller.
     original: Option<Box<Response<ResponseBody>>>,
-    /// Whether the leader has seen a sign that the operation may have run. If so, it never fails open, because
-    /// forwarding the request could execute the operation twice.
+    /// Whether the leader has seen a sign that the operation may have run. If so, it never forwards the request without
+    /// a claim when the store is down, because that could execute the operation twice.
     may_have_run: bool,
 }
 
@@ -77,8 +78,8 @@ impl Caller {
         self.sender.as_ref().is_some_and(|sender| !sender.is_closed())
     }
 
-    /// Sends the result, unless one was already sent. It is no error if the caller has gone, because its retry will
-    /// read the record.
+    /// Sends the result to the caller, unless one was already sent. If the caller has gone, the result is dropped. The
+    /// client's retry will then read the record.
     fn send(&mut self, answer: Answer) {
         if let Some(sender) = self.sender.take() {
             let _ = sender.send(answer);
@@ -86,7 +87,8 @@ impl Caller {
     }
 }
 
-/// A record that was read from the store, and this node's elapsed time just before the read.
+/// A record that was read from the store. `requested_at` is the time just before the read, on this node's monotonic
+/// clock.
 struct Found {
     snapshot: Box<RecordSnapshot>,
     requested_at: Duration,
@@ -96,8 +98,8 @@ struct Found {
 struct Grant<'a> {
     claim: OpenClaim<'a>,
     granted: Granted,
-    /// This node's elapsed time just before the claim was requested. `heartbeat_at` is the elapsed time just before the
-    /// last successful heartbeat before that.
+    /// The time just before the claim was requested, on this node's monotonic clock. `heartbeat_at` is when the node
+    /// sent its last successful heartbeat before the claim, on the same clock.
     requested_at: Duration,
     heartbeat_at: Duration,
     _permit: FairPermit,
@@ -128,7 +130,8 @@ impl<'a> Leader<'a> {
         };
         let result = result.unwrap_or_else(|| self.result_for_caller(&replies));
         // End the flight before replying to the caller. If the key was released, the client may at once send a
-        // different request with it. That request would be rejected as a reuse if it joined this flight.
+        // different request with the same key. If that request could still join this flight, it would wrongly get
+        // `KeyReused`.
         self.guard.finish(replies.is_shared.then_some(replies.reply));
         self.caller.send((result, unused));
     }
@@ -136,8 +139,8 @@ impl<'a> Leader<'a> {
     fn result_for_caller(&mut self, replies: &Replies) -> CallResult {
         match (self.original.take(), replies.original) {
             (Some(original), Some(class)) => CallResult::Executed { original, class },
-            // If the store is out of service, report that. The request was probably not sent because the claim could
-            // not be revalidated, and `NotExecuted` would blame the upstream.
+            // Report `StoreUnavailable` if `oncekey copy` has taken the store out of service. That is probably why the
+            // request was not sent, whereas `NotExecuted` would suggest that the upstream is at fault.
             _ if matches!(replies.reply, Reply::NotExecuted) && self.node.store.is_out_of_service() => {
                 Reply::StoreUnavailable.into()
             }
@@ -158,11 +161,12 @@ impl<'a> Leader<'a> {
 impl<'a> Leader<'a> {
     /// Asks the store for a claim, until the claim is granted or the existing record provides a reply.
     ///
-    /// The loop repeats to replace a record, or after waiting for another node. It cannot run forever, because each
-    /// wait and each refused replacement checks that the caller is still waiting.
+    /// The loop asks again in order to replace an existing record, or after waiting for another node. It cannot run
+    /// forever: after each wait and each refused replacement, it stops if the caller is no longer waiting.
     async fn acquire(&mut self, call: &Call) -> Result<Grant<'a>, Replies> {
         if self.node.store.is_out_of_service() {
-            // Never fail open here. The store that replaced this one may have a record of the operation.
+            // `oncekey copy` has taken this store out of service, and another store may have a record of the operation.
+            // Set `may_have_run`, so that the request is not forwarded without a claim.
             self.may_have_run = true;
             return Err(Replies::shared(Reply::StoreUnavailable));
         }
@@ -230,8 +234,9 @@ impl<'a> Leader<'a> {
         let span = spans::claim(&self.caller.span, self.id);
         let result = pin!(node.writer.claim(claim, cleanup)).instrument(span.clone()).await;
         spans::on_claim(&span, &result);
-        // Followers must match the record's fingerprint. A new record gets this call's fingerprint. A record that is
-        // retried keeps its original fingerprint, which `decide` has already given to the flight.
+        // Tell the flight which fingerprint its followers must match. For a new operation, that is this call's
+        // fingerprint. A retried operation keeps its record's fingerprint, which `decide` has already given to the
+        // flight.
         if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
             self.guard.flight.set_fingerprint(&call.fingerprint);
         }
@@ -244,8 +249,8 @@ impl<'a> Leader<'a> {
         })
     }
 
-    /// Waits for an execution permit, when none was free. It first reads the record, so that a call that only needs a
-    /// replay is answered without waiting.
+    /// Waits for an execution permit, because the limit on concurrent executions is reached. It first reads the record,
+    /// so that a call that only needs a replay is answered without waiting.
     async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
         let deadline = Instant::now() + OVERLOAD_TIMEOUT;
         if let Ok(Ok(Some(found))) = timeout_at(deadline, self.read()).await {
@@ -290,8 +295,9 @@ impl<'a> Leader<'a> {
         let is_same_request = !snapshot.is_encrypted() && call.matches(&snapshot.record.fingerprint);
         let context = DecisionContext { is_same_request, trust_clock, waited: self.caller.has_waited };
         let decision = decide(snapshot, context, self.policy);
-        // Give the flight the record's fingerprint only if this call matches the record. Otherwise a follower that does
-        // match the record would get this call's `KeyReused` instead of its replay.
+        // Set the fingerprint that followers must match to share this call's reply. If this call differs from the
+        // record, use the call's own fingerprint. Otherwise followers that match the record would share its `KeyReused`
+        // reply.
         self.guard.flight.set_fingerprint(if is_same_request {
             &snapshot.record.fingerprint
         } else {
@@ -314,8 +320,9 @@ impl<'a> Leader<'a> {
                     }
                     _ => {}
                 }
-                // Do not share a mismatch if the record has other fingerprint settings than the route. A follower that
-                // equals this call under the route's settings may still match the record, so it must compare itself.
+                // Share the reply with the followers, unless this call does not match a record that was hashed with
+                // another recipe. A follower could match that record although this call does not, so each follower must
+                // make its own comparison.
                 let is_shared = is_same_request || call.fingerprint.recipe() == snapshot.record.fingerprint.recipe();
                 Err(Replies { reply, original: None, is_shared })
             }
@@ -340,12 +347,12 @@ impl<'a> Leader<'a> {
         loop {
             let read_at = next_read.min(self.wait_deadline());
             let lock = lock::wait_for_unlock(&self.node.store, self.id, read_at).await;
-            // Count the call as having waited only if the lock was freed, which proves that its holder was running. A
-            // held lock may be left over from an attempt that has ended, and the call is then a retry.
+            // Set `has_waited` only if the lock was freed during the wait, which proves that an attempt was running. A
+            // lock that is still held proves nothing, because it may be left over from an attempt that has ended.
             self.caller.has_waited |= lock == LockWait::Freed;
-            // While the lock is held, skip the poll until `read_at`. The record must be read then, because the lock may
-            // be stale. A transactional route never skips the poll, because the application can commit its response
-            // long before its attempt ends and frees the lock.
+            // While another node holds the lock, keep waiting for it instead of polling the store. Poll at `read_at`
+            // anyway, in case the lock is left over from an attempt that has ended. On a transactional route, always
+            // poll, because the application can commit its response long before the lock is freed.
             if lock == LockWait::Held
                 && Instant::now() < read_at
                 && !self.policy.transactional
@@ -362,11 +369,11 @@ impl<'a> Leader<'a> {
                     self.decide(call, &Found { snapshot, requested_at })?;
                     self.guard.flight.set_phase(Phase::RunningElsewhere);
                 }
-                // Read the record again, because polls do not load the response.
+                // The attempt is no longer running. Read the full record, because a poll does not load the response.
                 Ok(PollResult::Found(_)) => {
                     let Some(found) = self.read().await? else { return Ok(()) };
-                    // Also count the call as having waited if the record shows that the attempt ended during this wait.
-                    // The check of the lock above can miss the unlock, and there may be no lock.
+                    // Set `has_waited` if the record shows that the attempt ended after this wait began. The Redis lock
+                    // cannot always show that, because it is optional and its release can be missed.
                     let RecordSnapshot { record, now, .. } = &*found.snapshot;
                     let waited_for = found.requested_at.saturating_sub(started);
                     self.caller.has_waited |= record.times.ended.is_some_and(|ended| now.since(ended) < waited_for);
@@ -408,8 +415,7 @@ impl<'a> Leader<'a> {
         let Grant { mut claim, granted, heartbeat_at, _permit, .. } = grant;
         let (node, id, policy) = (self.node, self.id, self.policy);
         // From here on the operation may take effect, so mark the record `unknown` if the leader is dropped. A
-        // transactional attempt keeps its earlier cleanup, because ending its claim stops the application from
-        // committing.
+        // transactional attempt does not need that, because ending its claim stops the application from committing.
         if !policy.transactional {
             claim.set_cleanup(Event::MarkUnknown(Cause::OwnerLost));
         }
@@ -435,8 +441,8 @@ impl<'a> Leader<'a> {
         };
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
-        // Check `retry_window` again just before a takeover executes. The window may have closed since the record was
-        // read, for example if the process was paused.
+        // If this attempt repeats one whose outcome is unknown, check again that `retry_window` has not passed. It may
+        // have passed since the record was read, for example if the process was paused.
         let execution = if granted.is_too_late(policy) {
             Err(Failure::NotSent(NotExecuted::because("retry_window has passed")))
         } else {
@@ -454,8 +460,9 @@ impl<'a> Leader<'a> {
         let mut settlement = settle(policy, granted.after(started.elapsed()), result.as_ref());
         spans::on_execute(&span, id, result.as_ref(), settlement.outcome.event);
 
-        // The end of a captured stream is held back until `stream_end` is dropped. `record` drops it after writing the
-        // outcome, so that a client that has the whole response can get a replay.
+        // If a streamed response is being recorded, the client does not get the end of the stream until `stream_end` is
+        // dropped. `record` drops it after writing the outcome, so that a client that has the whole response can get a
+        // replay.
         let mut stream_end = None;
         if let Some(stream) = stream {
             node.spawn_abortable(stream.pump.instrument(spans::of_application(&self.caller.span)));
@@ -463,8 +470,9 @@ impl<'a> Leader<'a> {
                 && settlement.outcome.event == Event::Complete
                 && !policy.transactional
             {
-                // Start sending the response, and capture its body for the record. The status has usually shown that
-                // the operation completed, so a failure now loses only the body, unless `decides_outcome` is set.
+                // Start sending the response, and copy its body for the record. If the stream then fails, the operation
+                // still counts as completed, but its body is not stored. The exception is `decides_outcome`, which
+                // means that only the body can show the outcome.
                 self.respond_early(&settlement.replies);
                 let lost = |reason| Failure::Lost(Cause::ConnectionLost, reason);
                 let captured = capture.response.map(|end| end.ok().transpose().map_err(lost));
@@ -539,8 +547,9 @@ impl<'a> Leader<'a> {
                 settlement.replies
             }
             Some(WriteResult::Fenced(_)) => {
-                // The store rejected the write. That is normal, and not logged, in two cases: the application committed
-                // first, or a repeated release found that the record was already deleted.
+                // The store rejected the write. Log that, except where it is expected. On a transactional route, the
+                // application has normally committed first. A release that was sent twice finds the record already
+                // deleted.
                 if policy.transactional || event == Event::Release {
                     spans::set_outcome(&span, if committed.is_some() { "written" } else { "fenced" });
                 } else {
@@ -552,9 +561,9 @@ impl<'a> Leader<'a> {
             }
             None => {
                 spans::set_error(&span, "given_up");
-                // The write was given up. On a transactional route, report a store failure, because we cannot tell
-                // whether the application committed. Elsewhere the caller's reply is still valid, but the followers do
-                // not get it, because it may not be recorded.
+                // The node has stopped trying to write the outcome. On a transactional route, report a store failure,
+                // because we cannot tell whether the application committed. On other routes, the caller keeps its
+                // reply, but the followers do not get it, because it may not be recorded.
                 if policy.transactional {
                     Replies::private(Reply::StoreUnavailable)
                 } else {
@@ -585,8 +594,9 @@ impl<'a> Leader<'a> {
         if self.policy.transactional {
             tracing::warn!(operation = %self.id, "cannot confirm within record_timeout whether the attempt committed");
             settlement.replies = Replies::private(Reply::StoreUnavailable);
-            // Drop the response, and write `Fail` instead of `Complete`. The client gets `store-unavailable` and never
-            // sees this response, so there is no need to keep it in memory or to replay it.
+            // Remove the response from the outcome, and write `Fail` instead of `Complete`. The client gets
+            // `store-unavailable` and never sees this response, so there is no need to keep it in memory or to replay
+            // it.
             let event =
                 if settlement.outcome.event == Event::Complete { Event::Fail } else { settlement.outcome.event };
             settlement.outcome = Outcome { event, response: None };
@@ -599,8 +609,8 @@ impl<'a> Leader<'a> {
             tracing::warn!(operation = %self.id, "outcome not recorded within record_timeout; responding anyway");
         }
         self.respond_early(&settlement.replies);
-        // Drop the other references to the response, so that only the outcome holds the body and `reserve_memory` can
-        // limit it. The followers will read the response from the record instead.
+        // Drop every reference to the response except the one in the outcome, so that `reserve_memory` can free the
+        // body if memory is short. The followers will read the response from the record instead.
         if matches!(settlement.replies.reply, Reply::Replayed { .. }) {
             settlement.replies = Replies::private(Reply::InProgress);
         }
@@ -610,9 +620,11 @@ impl<'a> Leader<'a> {
         node.writer.finish(self.id, granted.token, &settlement.outcome).await
     }
 
-    /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that no duplicate
-    /// on this node runs at the same time. If the caller has gone, forwards nothing and returns `None`, because the
-    /// client's retry would execute the operation a second time.
+    /// Forwards the request without a claim, because the store is unavailable (protocol rule D1). The flight stays open
+    /// meanwhile, so that no duplicate on this node runs at the same time.
+    ///
+    /// If the caller has gone, forwards nothing and returns `None`. The client will retry, and the operation would
+    /// otherwise execute twice.
     async fn fail_open(&mut self, call: Box<Call>) -> Option<CallResult> {
         self.guard.flight.set_phase(Phase::FailingOpen);
         if !self.caller.is_listening() {

@@ -18,7 +18,7 @@ pub(super) struct Lease {
     pub(super) owner: OwnerId,
     pub(super) duration: Duration,
     pub(super) store_time: StoreTime,
-    /// [`Clock::elapsed`] just before the last successful heartbeat.
+    /// When the last successful heartbeat was sent, according to [`Clock::elapsed`].
     renewed_at: Mutex<Duration>,
     /// Whether the last heartbeat succeeded.
     store_up: Gauge,
@@ -45,8 +45,8 @@ impl Lease {
         Ok(lease)
     }
 
-    /// Returns [`Clock::elapsed`] just before the last successful heartbeat. Making a claim does not renew the lease,
-    /// so even a new claim is only known to be valid for one lease period from this time.
+    /// Returns when the last successful heartbeat was sent, according to [`Clock::elapsed`]. Making a claim does not
+    /// renew the lease, so even a new claim is only known to be valid for one lease period from this time.
     pub(super) fn renewed_at(&self) -> Duration {
         *self.renewed_at.lock()
     }
@@ -56,15 +56,17 @@ impl Lease {
         self.is_recent(self.renewed_at())
     }
 
-    /// Returns whether less than one lease period has passed since `elapsed`, including any time for which the machine
-    /// was suspended.
+    /// Returns whether less than one lease period has passed since `elapsed`, an earlier value of [`Clock::elapsed`].
+    /// Time for which the machine was suspended counts too.
     pub(super) fn is_recent(&self, elapsed: Duration) -> bool {
         self.clock.elapsed().saturating_sub(elapsed) < self.duration
     }
 
-    /// Sends a heartbeat, and logs a failure. Returns the store's time if it can be trusted for expiry.
+    /// Sends a heartbeat, and logs a warning if it fails. Returns the store's current time, or `None` if the store's
+    /// clock has jumped ahead and must not be used to expire records.
     pub(super) async fn renew(&self) -> Result<Option<Timestamp>, StoreError> {
-        // Time out well within the lease, so that one lost reply does not expire the claims.
+        // Give up after a third of the lease. If the reply is lost, there is then time for another heartbeat before the
+        // lease expires.
         let result = timeout(self.duration / 3, self.heartbeat()).await;
         let result =
             result.unwrap_or_else(|_| Err(StoreError::NotApplied("timed out after a third of the lease".into())));
@@ -83,8 +85,8 @@ impl Lease {
         Ok(self.store_time.observe(now, requested_at).then_some(now))
     }
 
-    /// Renews the lease three times per period, so that it outlasts one failed heartbeat. A failure does
-    /// not stop running executions, whose outcomes can still be recorded.
+    /// Sends three heartbeats per lease period, so that the lease survives one failed heartbeat. A failed heartbeat
+    /// does not stop running executions, whose outcomes can still be recorded.
     pub(super) async fn keep_renewing(self: Arc<Self>) {
         let mut ticks = interval(self.duration / 3);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

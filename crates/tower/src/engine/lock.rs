@@ -41,8 +41,8 @@ fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
 
 /// Runs `execution` while holding the lock. The execution starts at once, without waiting for the lock.
 ///
-/// The lock is freed before this returns, so that the client's next request is not taken for a
-/// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
+/// The lock is freed before this returns, so that the client's next request is not mistaken for a duplicate of a
+/// running request. If the claim expires first, the lock is freed then, so that it does not delay a retry.
 pub(super) async fn hold<T>(
     store: &StoreHandle,
     id: OperationId,

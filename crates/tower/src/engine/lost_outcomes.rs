@@ -1,7 +1,8 @@
 //! Ends this node's claims whose outcome the store has lost (protocol rule D3).
 //!
-//! A failover can keep a claim but lose its outcome. The record is then `processing` again, and this
-//! node's heartbeat would keep it valid until its deadline. Only the owner can tell that nothing is running.
+//! When the store fails over to a replica, the replica may have a claim but lack the outcome that was written later.
+//! The record is then `processing` again, and this node's heartbeat would keep the claim valid until its deadline. Only
+//! this node, which made the claim, can tell that nothing is running.
 
 use std::time::Duration;
 
@@ -42,8 +43,9 @@ impl LostOutcomes<'_> {
             let mut page = self.store.list(&filter, cursor, PAGE_SIZE).await?;
             page.records.retain(|listed| !self.flights.may_hold_claim(listed.record.identity.id()));
             for listed in page.records {
-                // Read the record again, because the attempt may have ended normally since the listing. Its flight is
-                // over by now, so a record that is still `processing` has no execution.
+                // Read the record again, because its attempt may have ended normally since `list` returned it. This
+                // node is not executing the operation, so a record that is still `processing` under the same claim has
+                // lost its outcome.
                 let found = self.store.get(listed.record.identity.id()).await?;
                 if let Some(found) =
                     found.filter(|found| found.record.token == listed.record.token && filter.matches(found))

@@ -113,7 +113,7 @@ impl Node {
         self.background.spawn(async move { stop.run_until_cancelled(task).await });
     }
 
-    /// Spawns a task that shutdown waits for, and cancels when its time limit is reached.
+    /// Spawns a task that a shutdown waits for. The task is cancelled if the shutdown reaches its time limit.
     pub(super) fn spawn_abortable(&self, task: impl Future<Output = ()> + Send + 'static) {
         let abort = self.abort.clone();
         self.executions.spawn(async move { abort.run_until_cancelled(task).await });
@@ -208,8 +208,9 @@ impl Node {
             self.abort.cancel();
             let _ = timeout(store_timeout, self.executions.wait()).await;
         }
-        // Wait at most `store_timeout` for the writes that end abandoned claims, and for the replay counts. Such claims
-        // normally executed nothing, so they do not justify waiting for the end of a store outage.
+        // Wait at most `store_timeout` for the remaining writes: those that end claims which the node has given up, and
+        // the replay counts. Such claims normally executed nothing, so they are no reason to wait until a store outage
+        // ends.
         let deadline = Instant::now() + store_timeout;
         self.writer.cleanups.close();
         let _ =
@@ -218,7 +219,7 @@ impl Node {
         self.stop.cancel();
         self.background.close();
         self.background.wait().await;
-        // Release the lease with a heartbeat of zero length. Any claim that this node still has then expires.
+        // Release the lease, by renewing it for a duration of zero. Any claim that this node still has then expires.
         let release = self.store.heartbeat(self.lease.owner, Duration::ZERO);
         if !matches!(timeout_at(deadline.max(Instant::now() + store_timeout / 5), release).await, Ok(Ok(_))) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");
@@ -227,8 +228,9 @@ impl Node {
     }
 }
 
-/// Sweeps in batches until nothing is left. `now` must be a reading of the store's clock that the
-/// caller trusts.
+/// Deletes expired records and ends expired claims, in batches, until none are left.
+///
+/// `now` must come from the store's clock. If that clock has jumped ahead, records are deleted too early.
 pub async fn sweep(store: &StoreHandle, now: Timestamp, batch_size: u32) -> Result<SweepStats, StoreError> {
     let mut total = SweepStats::default();
     loop {

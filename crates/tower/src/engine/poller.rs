@@ -35,7 +35,8 @@ impl Poller {
         (Self(sender), run(store, receiver))
     }
 
-    /// Returns the record as of the next batch.
+    /// Returns the record's current state. It waits for the next query, which reads the records of many waiters at
+    /// once.
     pub(super) async fn poll(&self, id: OperationId) -> PollResult {
         let (sender, receiver) = oneshot::channel();
         if self.0.send((id, sender)).await.is_err() {

@@ -5,8 +5,8 @@
 //! ordinary records, so claims, waiting and polls work as usual. Every call starts at the first record, and comes here
 //! only if that record answers with a mismatch or a redirect.
 //!
-//! A later record is found only by reading the redirects before it. So the redirects must not expire first, or a retry
-//! would execute the operation again.
+//! The engine finds a record of the chain only by reading the redirects before it. So those redirects must not expire
+//! before that record does, or a retry would execute the operation again.
 
 use std::sync::Arc;
 
@@ -21,10 +21,12 @@ use super::call::{Call, CallResult};
 use super::node::Node;
 use super::reply::Reply;
 
-/// Returns whether a call that got `reply` from its key's first record may belong to a later record.
+/// Returns whether a call that got `reply` may be following a redirect, which was recorded under the same key. Such a
+/// call needs a separate record.
 ///
-/// Every `KeyReused` counts, even if the first record still seemed to be running. The client can receive the redirect
-/// and follow it before this node sees that the record has completed.
+/// A request that follows a redirect has a new URL, so it usually gets `KeyReused`. That reply always returns `true`,
+/// even if the original request still seems to be running. The client can follow the redirect before this node sees
+/// that it was recorded.
 pub(super) fn may_continue(reply: &Reply) -> bool {
     match reply {
         Reply::KeyReused => true,
@@ -33,8 +35,10 @@ pub(super) fn may_continue(reply: &Reply) -> bool {
     }
 }
 
-/// Continues a call that got `reply` from its key's first record. Returns the ID of the record that the call belongs
-/// to, and the call's result. If the call follows no redirect, the result is `reply`.
+/// Runs a call under a separate record, if the call follows a redirect that was recorded under the same key. Otherwise
+/// the call's result is `reply`, which it has already got from the key's original record.
+///
+/// Returns the ID of the record that the call belongs to, and the call's result.
 pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -> (OperationId, CallResult) {
     let node = &engine.node;
     let (redirects, own) = match find_place(node, &call).await {
@@ -46,8 +50,8 @@ pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -
     call.identity = call.identity.after_redirects(redirects.len());
     let id = call.identity.id();
 
-    // If the call's own record has completed, answer from the copy that was just read. Asking for a claim instead could
-    // find that the whole chain has expired since, and execute the operation again.
+    // If the call's own record has completed, reply from the snapshot that was just read. Do not ask for a claim,
+    // because the record may have expired since the read, and the operation would then execute again.
     if let Some(own) = &own
         && let Some(response) = completed_response(own)
     {
@@ -71,8 +75,8 @@ pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -
     (id, result)
 }
 
-/// Reads the key's chain of records to find where the call belongs. Returns the redirects that come before the call's
-/// own record, and that record if it exists.
+/// Reads the records of the call's key in order, one for each redirect, to find the one that belongs to the call.
+/// Returns the redirects that come before the call's own record, and that record if it exists.
 async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Option<RecordSnapshot>), StoreError> {
     let mut chain = Vec::new();
     let mut place = 0;
@@ -83,7 +87,8 @@ async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Op
         if !is_redirect || step == MAX_REDIRECTS {
             break;
         }
-        // Keep reading even after a match, because the call may also follow a later redirect. The last match wins.
+        // If the call follows this redirect, its record is the next one. Keep reading anyway, because the call may also
+        // match a later redirect, and then belongs after that one.
         if call.handler.follows(&chain) {
             place = step + 1;
         }
@@ -108,8 +113,8 @@ fn completed_response(found: &RecordSnapshot) -> Option<&Arc<RecordedResponse>> 
 /// Extends the expiry of the redirects, so that they outlast the record that the call is about to claim. Returns
 /// `false` if the store did not confirm a change.
 ///
-/// In the worst case, the attempt runs until its deadline, stays unknown for `unknown_ttl`, is resolved at the last
-/// moment, and is then kept for `ttl`.
+/// The new expiry covers the longest life that the new record can have: its attempt runs until the deadline, it stays
+/// unknown for `unknown_ttl`, an operator resolves it at the last moment, and it is then kept for `ttl`.
 async fn extend(node: &Node, call: &Call, redirects: &[RecordSnapshot]) -> bool {
     let lifetimes = call.policy.timing.lifetimes(node.settings.lease);
     for RecordSnapshot { record, now, .. } in redirects {

@@ -28,17 +28,19 @@ pub(super) struct ReplayCache {
 struct CachedRecord {
     fingerprint: Fingerprint,
     response: Arc<RecordedResponse>,
-    /// When the entry expires, as a reading of [`oncekey_store::Clock::elapsed`].
+    /// When the entry expires, on this node's monotonic clock ([`oncekey_store::Clock::elapsed`]).
     expires_at: Duration,
 }
 
-/// The limit on records with unwritten replay counts. Replays of further records are not counted.
+/// The maximum number of records whose replay counts can wait in memory to be written to the store. While this limit is
+/// reached, replays of any other record are not counted.
 const MAX_COUNTED_RECORDS: usize = 10_000;
 
-/// Bytes per record in addition to its body and headers.
+/// The estimated memory, in bytes, that a cached record uses in addition to its body and headers.
 const RECORD_OVERHEAD: usize = 1024;
 
-/// Bytes per header in addition to its name and value. A 150-byte header measured about 340 bytes.
+/// The estimated memory, in bytes, that a header uses in addition to its name and value. In a measurement, a 150-byte
+/// header used about 340 bytes.
 const HEADER_OVERHEAD: usize = 200;
 
 /// Used to estimate the number of entries, which the cache needs to size its tables.
@@ -73,7 +75,8 @@ impl ReplayCache {
         *self.ttl.lock() = ttl;
     }
 
-    /// Answers a call from its cached record, unless the entry has expired at `elapsed`.
+    /// Answers a call from the cache, or returns `None` if its record is not cached or the entry has expired. `elapsed`
+    /// is the current time on this node's monotonic clock.
     pub(super) fn reply_to(&self, call: &Call, elapsed: Duration) -> Option<Reply> {
         let id = call.identity.id();
         let cached = self.records.get(&id)?;
@@ -85,13 +88,13 @@ impl ReplayCache {
         Some(if call.matches(&cached.fingerprint) { replay() } else { Reply::KeyReused })
     }
 
-    /// Caches a completed record for no longer than its remaining lifetime. `requested_at` is this node's
-    /// elapsed time from before the record was read.
+    /// Caches a completed record, at most until the record expires. `requested_at` is the time just before the record
+    /// was read, on this node's monotonic clock.
     pub(super) fn put(&self, found: &RecordSnapshot, requested_at: Duration) {
         let (Some(response), Some(expires)) = (&found.response, found.record.times.expires) else { return };
         let ttl = (*self.ttl.lock()).min(expires.since(found.now));
-        // Never cache a redirect. The cache would reject the request that follows it as a reuse of the key, although
-        // that request belongs to the key's next record.
+        // Never cache a redirect. The client follows it with the same key and a new URL. The cache would answer that
+        // request with `KeyReused`, although it should run under a separate record.
         if ttl > Duration::ZERO && !moves_request(response.status) {
             let (fingerprint, response) = (found.record.fingerprint.clone(), Arc::clone(response));
             let cached = CachedRecord { fingerprint, response, expires_at: requested_at.saturating_add(ttl) };
@@ -111,7 +114,7 @@ impl ReplayCache {
         }
     }
 
-    /// Returns the counts since the last call.
+    /// Returns how often each record was replayed since this method was last called, and resets the counts.
     pub(super) fn take_replay_counts(&self) -> Vec<(OperationId, u32)> {
         std::mem::take(&mut *self.replay_counts.lock()).into_iter().collect()
     }

@@ -1,4 +1,4 @@
-//! The results of calls that have no response of their own.
+//! The replies for calls that get a replay or a problem, instead of a response from their own handler.
 
 use std::sync::Arc;
 
@@ -28,7 +28,8 @@ pub enum Reply {
     },
     /// Nothing was or will be executed for this call.
     NotExecuted,
-    /// A transactional attempt ended without a response and can no longer commit. A retry executes.
+    /// An attempt on a transactional route ended without a committed response, and can no longer commit. A retry
+    /// executes the operation again.
     NotCommitted,
     /// A limit on executions or waiters was reached. Nothing was claimed.
     Overloaded,
@@ -42,7 +43,8 @@ pub enum Reply {
 #[derive(Clone, Debug)]
 pub(super) struct Replies {
     pub(super) reply: Reply,
-    /// If set, the leader's call gets the original response instead of `reply`.
+    /// If set, the leader's call gets the upstream's own response instead of `reply`. The value says how that response
+    /// affected the record.
     pub(super) original: Option<ResponseClass>,
     /// Whether the followers get `reply`. Otherwise they start again, and one of them leads.
     pub(super) is_shared: bool,

@@ -13,8 +13,8 @@ pub(crate) const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
 pub struct Settings {
     /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
     ///
-    /// After a crash, retries wait this long. A process that is paused or cut off from the store for longer is taken
-    /// for dead. Defaults to 30 seconds.
+    /// After a node crashes, retries of its operations wait up to this long. A node that is paused, or cannot reach the
+    /// store, for longer than this is treated as dead. Defaults to 30 seconds.
     pub lease: Duration,
     /// How long a completed record may be replayed from memory. Zero disables the cache. Defaults to 1 second.
     pub replay_cache_ttl: Duration,
@@ -22,16 +22,18 @@ pub struct Settings {
     pub cache_bytes: u64,
     /// The timeout for claims and other store calls. Defaults to 5 seconds.
     pub store_timeout: Duration,
-    /// How long to keep retrying an outcome write. Defaults to 10 minutes.
+    /// How long to keep trying to write an attempt's outcome while the store fails. Defaults to 10 minutes.
     pub record_retry_timeout: Duration,
-    /// The byte limit for outcomes that are still unrecorded after their response was sent. Further
-    /// outcomes are recorded without their body. Defaults to 32 MiB.
+    /// The memory limit, in bytes, for response bodies that were sent to their clients but are still waiting to be
+    /// written to the store.
+    ///
+    /// A response that does not fit within this limit is recorded without its body. Defaults to 32 MiB.
     pub unrecorded_bytes: usize,
     /// The maximum number of concurrent executions. Defaults to 4,096.
     pub max_inflight: usize,
-    /// The maximum number of waiters across all keys. Defaults to 10,000.
+    /// The maximum number of calls that may wait for another call's execution, across all keys. Defaults to 10,000.
     pub max_waiters_total: usize,
-    /// Whether this process deletes expired records, and ends the expired claims of others. Defaults to true.
+    /// Whether this process deletes expired records, and ends the expired claims of other processes. Defaults to true.
     pub sweeps: bool,
     /// The interval between sweeps. Defaults to 1 minute.
     pub sweep_interval: Duration,

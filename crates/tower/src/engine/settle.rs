@@ -18,20 +18,22 @@ pub(super) struct Granted {
     pub(super) token: Token,
     /// The attempt number, starting at 1.
     pub(super) number: u32,
-    /// Why an earlier attempt may have taken effect.
+    /// If an earlier attempt may have taken effect, the reason why its outcome is unknown.
     pub(super) earlier_cause: Option<Cause>,
     /// The time since the operation's first claim.
     pub(super) age: Duration,
 }
 
 impl Granted {
-    /// Returns the same claim after `elapsed` has passed.
+    /// Returns a copy whose `age` is greater by `elapsed`.
     pub(super) fn after(self, elapsed: Duration) -> Self {
         Self { age: self.age.saturating_add(elapsed), ..self }
     }
 
-    /// Returns whether this is a takeover whose `retry_window` has passed. The upstream may have forgotten the key by
-    /// then, so sending the request again could repeat its effect.
+    /// Returns whether it is too late to repeat an attempt whose outcome is unknown, because `retry_window` has passed.
+    ///
+    /// Repeating such an attempt is safe only while the upstream remembers the idempotency key. After the window, it
+    /// may have forgotten the key, and would then perform the operation twice.
     pub(super) fn is_too_late(self, policy: &Policy) -> bool {
         self.earlier_cause.is_some() && self.age >= policy.retry_window
     }
@@ -47,28 +49,29 @@ pub(super) struct Settlement {
 
 /// Chooses the outcome to write and the replies to send, from the result of an attempt.
 ///
-/// On a transactional route, the application records a success itself. The settlement then applies
-/// only if the application has not committed, and writing it ensures that it no longer can.
+/// On a transactional route, the application records a success itself. The store then accepts the outcome chosen here
+/// only if the application has not committed. Once that outcome is written, the application can no longer commit.
 pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified, &Failure>) -> Settlement {
     use ResponseClass::{Completed, Failed, Released, Unknown};
 
     let is_transactional = policy.transactional;
-    // First choose the event from this attempt alone. Earlier attempts are considered below.
+    // First choose the event as if this were the only attempt. `event`, below, corrects it for earlier attempts.
     let shown = match result {
         // The request was never sent, for example because the connection was refused.
         Err(Failure::NotSent(_)) => Event::Fail,
         // No response arrived, because of a timeout, a lost connection or a panic. A transactional attempt is safe to
-        // repeat, because writing `Fail` stops it from committing. Any other may have taken effect.
+        // repeat, because writing `Fail` stops it from committing. Any other attempt may have taken effect.
         Err(Failure::Lost(..)) if is_transactional => Event::Fail,
         Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
         Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
-            // The application reported a success. If this event is written, it has not committed the record, and may
-            // have made its writes outside the transaction.
+            // The application reported a success, so it should have completed the record itself. If it has not, the
+            // outcome is unknown, because the application may have written outside the transaction. If it has, the
+            // store rejects this event.
             _ if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
             // By default a 401 or 403. Deleting the record frees the key.
             (Released, _) => Event::Release,
-            // An error on a transactional route has no effect, because nothing was committed. A 2xx here is an error
-            // too: gRPC sends its errors with a 200.
+            // On a transactional route, an error means that nothing was committed, so a retry may execute. A 2xx that
+            // reaches this arm is an error too, because gRPC sends its errors with status 200.
             (Unknown, _) | (_, 200..300 | 500..600) if is_transactional => Event::Fail,
             // By default a 408, 502, 504, or a 503 without `Retry-After`.
             (Unknown, status @ 400..) => Event::MarkUnknown(Cause::Status(status)),
@@ -84,8 +87,8 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     let responded = result.ok();
     let was_sent = !matches!(result, Err(Failure::NotSent(_)));
     let is_conclusive = responded.is_some_and(|responded| responded.conclusive);
-    // If an earlier attempt may have taken effect, keep the record `unknown` unless this response is conclusive. A
-    // failure of this attempt says nothing about the earlier one (protocol rule E14).
+    // If an earlier attempt may have taken effect, keep the record `unknown`, unless this response is a success or
+    // declares its outcome. A failure of this attempt says nothing about the earlier one (protocol rule E14).
     let event = match (claim.earlier_cause, shown) {
         (None, _) | (_, Event::MarkUnknown(_)) => shown,
         _ if is_conclusive => shown,
@@ -124,8 +127,9 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     Settlement { outcome: Outcome { event, response }, replies, sent }
 }
 
-/// Corrects the replies after the store has rejected a settlement because the record had changed.
-/// `fingerprint` is that of the claimed record, and `found` is the record now.
+/// Chooses new replies after the store has refused to write an attempt's outcome, because the record had changed.
+///
+/// `fingerprint` is the fingerprint that the record had when it was claimed. `found` is the record as it is now.
 pub(super) fn settle_fenced(
     policy: &Policy,
     claim: Granted,
@@ -141,8 +145,8 @@ pub(super) fn settle_fenced(
         let original = is_same.then_some(ResponseClass::Completed);
         return Replies { reply: replay(committed, false), original, is_shared: true };
     }
-    // If an operator or another attempt has taken the record over, reply with the record's current result. The
-    // exception is a response that releases the key, such as a 401: that client must not see the result.
+    // If an operator or another attempt has replaced this claim, reply with the record's current result. Do not do so
+    // after a response that releases the key, such as a 401, because that client may not be allowed to see the result.
     let successor = found.filter(|found| found.record.token != claim.token && outcome.event != Event::Release);
     let current = successor.and_then(|found| match (found.record.state, &found.response) {
         _ if found.is_encrypted() => Some(Reply::Unreadable),

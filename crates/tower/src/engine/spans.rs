@@ -33,8 +33,9 @@ macro_rules! step_span {
     };
 }
 
-/// Returns the request's span if the application created it, so that the handler's task can enter it. Otherwise, under
-/// a filter that hides our spans, such as `RUST_LOG=myapp=info`, the handler's log lines would lose their request span.
+/// Returns the request's span if the application created it, so that the handler can run inside that span. Otherwise
+/// the handler's log lines would lose the request's span whenever a filter, such as `RUST_LOG=myapp=info`, hides
+/// oncekey's spans.
 ///
 /// Returns no span for the gateway's own request span, because entering it would keep it open after the response.
 pub(super) fn of_application(request: &Span) -> Span {
@@ -42,30 +43,31 @@ pub(super) fn of_application(request: &Span) -> Span {
     if is_ours { Span::none() } else { request.clone() }
 }
 
-/// Covers a claim.
+/// Creates the span for asking the store for a claim.
 pub(super) fn claim(parent: &Span, id: OperationId) -> Span {
     step_span!(parent, "claim", id, oncekey.attempt = Empty)
 }
 
-/// Covers a wait for another call's execution on any node.
+/// Creates the span for waiting while another call, on any node, executes the operation.
 pub(super) fn wait(parent: &Span, id: OperationId) -> Span {
     step_span!(parent, "wait", id)
 }
 
-/// Covers the handler, which runs inside this span.
+/// Creates the span in which the handler runs.
 pub(super) fn execute(parent: &Span, id: OperationId, route: &str, attempt: u32) -> Span {
     step_span!(parent, "execute", id, oncekey.route = route, oncekey.attempt = attempt)
 }
 
-/// Covers a handler that runs without a claim because the store is unavailable.
+/// Creates the span for a handler that runs without a claim because the store is unavailable.
 pub(super) fn fail_open(parent: &Span, id: OperationId, route: &str) -> Span {
     step_span!(parent, "fail_open", id, oncekey.route = route)
 }
 
-/// Covers the write of an outcome. `oncekey.event` names the requested change to the record.
+/// Creates the span for writing an outcome. Its field `oncekey.event` names the requested change to the record.
 pub(super) fn record(parent: &Span, id: OperationId, event: Event) -> Span {
     let event = match event {
-        // A transactional attempt that sent a 2xx is expected to have completed the record itself.
+        // Label `NotCommitted` as "complete" too. It is chosen for every success on a transactional route, where the
+        // application has normally completed the record itself.
         Event::Complete | Event::MarkUnknown(Cause::NotCommitted) => "complete",
         Event::Fail => "fail",
         Event::Release => "release",
@@ -107,8 +109,8 @@ pub(super) fn on_wait(span: &Span, reply: Option<&Reply>) {
     set_outcome(span, outcome);
 }
 
-/// Records the result of an attempt, and logs it unless it is an ordinary response. `event` is the write
-/// that settles it.
+/// Adds the result of an attempt to its span. Also logs the result if there was no response, or if the outcome is
+/// unknown. `event` is the change that will be written to the record.
 pub(super) fn on_execute(span: &Span, id: OperationId, result: Result<&Classified, &Failure>, event: Event) {
     let reason = match result {
         Ok(classified) => {

@@ -1,47 +1,52 @@
 //! Decides whether the store's clock can be trusted to expire records (protocol rule E9).
 //!
-//! *Elapsed time* is this node's monotonic clock, `Clock::elapsed`. Its offset from the store's wall
-//! clock stays constant unless that clock jumps or drifts. The *baseline* is the smallest offset seen
-//! so far.
+//! The node subtracts its own monotonic clock, `Clock::elapsed`, from the store's wall clock. This *offset* stays
+//! constant unless a clock jumps or drifts. The smallest offset seen so far is the *baseline*. An offset far above the
+//! baseline means that the store's clock has jumped ahead.
 
 use std::time::Duration;
 
 use oncekey_core::Timestamp;
 use parking_lot::Mutex;
 
-/// How far the store's clock may run ahead of this node's elapsed time before expiry is suspended.
+/// How far the store's clock may jump ahead, compared with this node's monotonic clock, before the node stops treating
+/// records as expired.
 const TOLERANCE: Duration = Duration::from_mins(1);
 
-/// Compares the store's clock with this node's elapsed time.
+/// Detects forward jumps of the store's clock, by comparing it with this node's monotonic clock.
 ///
-/// A forward jump would expire records early and allow a second execution, so expiry is suspended
-/// while the clock is ahead. A backward jump only extends lifetimes and becomes the new baseline.
+/// A forward jump would expire records early and allow a second execution, so no record is treated as expired while the
+/// store's clock is ahead. A backward jump only keeps records for longer, so the node accepts it, and measures later
+/// jumps from there.
 #[derive(Debug, Default)]
 pub(super) struct StoreTime(Mutex<Readings>);
 
 #[derive(Debug, Default)]
 struct Readings {
-    /// The smallest difference ever seen between the store's clock and elapsed time, in microseconds.
+    /// The smallest value seen so far of the store's time minus this node's monotonic time, in microseconds. If the
+    /// current value is much larger, the store's clock has jumped ahead.
     baseline: Option<i64>,
     ahead: bool,
 }
 
 impl StoreTime {
-    /// Returns whether the last reading was within the tolerance.
+    /// Returns `false` if the store's clock was too far ahead when [`Self::observe`] last checked it.
     pub(super) fn is_trusted(&self) -> bool {
         !self.0.lock().ahead
     }
 
-    /// Checks a reading without recording it.
+    /// Returns whether the store's time `now` can be trusted to expire records, because it has not jumped ahead. Unlike
+    /// [`Self::observe`], this changes no state.
     pub(super) fn would_trust(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         self.0.lock().baseline.is_none_or(|baseline| !is_ahead(offset, baseline))
     }
 
-    /// Records a reading and returns whether it can be trusted for expiry.
+    /// Returns whether the store's time `now` can be trusted to expire records, and remembers the result.
     ///
-    /// `elapsed` must be taken before the store call. If it were taken afterwards, a slow reply would
-    /// lower the baseline, and later readings would look as if the store's clock had jumped ahead.
+    /// `elapsed` is the time on this node's monotonic clock, and must be taken before the store call. If it were taken
+    /// afterwards, a slow reply would make the store's clock seem behind. Later calls would then see a forward jump
+    /// that never happened.
     pub(super) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         let mut readings = self.0.lock();
@@ -61,7 +66,7 @@ impl StoreTime {
     }
 }
 
-/// The difference between the store's clock and elapsed time, in microseconds.
+/// Returns the store's time `now` minus this node's monotonic time `elapsed`, in microseconds.
 fn offset(now: Timestamp, elapsed: Duration) -> i64 {
     now.as_micros().saturating_sub(i64::try_from(elapsed.as_micros()).unwrap_or(i64::MAX))
 }

@@ -21,7 +21,7 @@ struct Total {
     running_since: Option<Instant>,
 }
 
-/// Records its interval when dropped.
+/// Measures the time from its creation until it is dropped, and then adds that time to the histogram and the total.
 #[must_use = "dropping the guard stops the timer"]
 pub(super) struct TimerGuard<'a> {
     histogram: &'a Histogram,
@@ -53,7 +53,7 @@ impl Timers {
         TimerGuard { histogram, total: &self.total }
     }
 
-    /// Returns the measured time, including a running interval.
+    /// Returns the total time that the call has spent executing and waiting, including a timer that is still running.
     pub(crate) fn elapsed(&self) -> Duration {
         let total = self.total.lock();
         total.finished + total.running_since.map_or(Duration::ZERO, |since| since.elapsed())

@@ -13,15 +13,16 @@ use super::node::Node;
 use super::reply::Reply;
 use super::settle::{Granted, Settlement};
 
-/// How long looking for a commit may delay an "in progress" reply.
+/// The time limit for checking whether the application has committed, before a call replies `in-progress`.
 const COMMIT_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The event that ends an attempt whose application sent a 2xx without committing.
 pub(super) const MISSING_COMMIT: Event = Event::MarkUnknown(Cause::NotCommitted);
 
-/// Reads the record, and returns a replay if the application has committed its response. Waiting calls use this because
-/// the leader notices a commit only when the attempt ends. If the application hangs after committing, that takes until
-/// `upstream_timeout`.
+/// Reads the record, and returns a replay if the application has committed its response.
+///
+/// Waiting calls check this themselves, because the leader notices a commit only when its attempt ends. If the
+/// application hangs after committing, the attempt does not end until `upstream_timeout`.
 pub(super) async fn find_commit(node: &Node, id: OperationId, fingerprint: &Fingerprint) -> Option<Reply> {
     let Ok(Ok(Some(found))) = timeout(COMMIT_CHECK_TIMEOUT, node.read(id)).await else { return None };
     completed_response(found, fingerprint).map(|response| Reply::Replayed { response, waited: true, retryable: false })
@@ -71,9 +72,9 @@ impl Report<'_> {
                     "integration error: the application responded with success but did not commit a call to oncekey.complete"
                 );
             }
-            // Warn about repeated failures. An application that commits its rows before it calls `oncekey.complete` can
-            // fail like this on every attempt, and write the rows again each time. oncekey cannot see those rows, so
-            // the failures are the only sign.
+            // Warn if a retry has failed too. The application may be committing its rows before it calls
+            // `oncekey.complete`, and failing in between. Each attempt would then write the rows again. oncekey cannot
+            // see those rows, so repeated failures are the only sign of this mistake.
             (None, sent) if handler_failed && claim.number > 1 => {
                 node.counters.repeated_failures.increment(1);
                 tracing::warn!(

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 use crate::limiter::ScopeId;
 
-/// The waiter slots of a node, across all keys.
+/// Counts and limits the waiting calls of a node, across all keys. Each waiting call takes one *slot*.
 pub(super) struct WaiterLimit(Mutex<Slots>);
 
 struct Slots {
@@ -64,7 +64,7 @@ impl WaiterLimit {
     }
 }
 
-/// Counts towards the [`WaiterLimit`] until it is dropped.
+/// One waiting call's place in the [`WaiterLimit`]. Dropping it frees the place.
 pub(super) struct WaiterSlot<'a> {
     /// `None` once the slot is free.
     limit: Option<&'a WaiterLimit>,
@@ -73,8 +73,8 @@ pub(super) struct WaiterSlot<'a> {
 }
 
 impl WaiterSlot<'_> {
-    /// Runs `wait`, and frees the slot if the client disconnects meanwhile. The call keeps waiting,
-    /// because a client that has only half-closed its connection still expects the response.
+    /// Runs `wait` to its end, but frees the slot early if the client disconnects. The wait continues because the
+    /// client may have closed only its sending side of the connection, and may still expect the response.
     pub(super) async fn hold_during<F: Future>(&mut self, wait: F) -> F::Output {
         let mut wait = std::pin::pin!(wait);
         tokio::select! {

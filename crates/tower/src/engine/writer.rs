@@ -27,8 +27,8 @@ const CLAIM_RETRY_DELAY: Duration = Duration::from_millis(20);
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(20);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The maximum number of background tasks that end abandoned claims. It limits memory use during a store outage, when
-/// every request can leave such a claim.
+/// The maximum number of background tasks that end claims which this node has given up. It limits memory use during a
+/// store outage, when every request can leave such a claim.
 const MAX_CLEANUP_TASKS: usize = 10_000;
 
 pub(super) struct Writer {
@@ -38,8 +38,8 @@ pub(super) struct Writer {
     pub(super) cleanups: TaskTracker,
     store_timeout: Duration,
     retry_for: Duration,
-    /// Limits the memory for outcomes that are still unrecorded after their response was sent. One permit is one byte
-    /// of a body.
+    /// Limits the memory for response bodies that were sent to their clients but are not yet written to the store. One
+    /// permit stands for one byte.
     unrecorded_bytes: Semaphore,
     cleanup_tasks: Arc<Semaphore>,
 }
@@ -50,7 +50,7 @@ pub(super) enum Claimed<'a> {
     Exists(Box<RecordSnapshot>),
 }
 
-/// The reason why a claim returned neither a grant nor a record. The details are already logged.
+/// Why the store neither granted a claim nor returned an existing record. The details are already logged.
 pub(super) enum ClaimError {
     /// The store failed or timed out.
     Unavailable,
@@ -85,8 +85,8 @@ impl Writer {
         let (id, token) = (claim.identity.id(), claim.token);
         let deadline = Instant::now() + self.store_timeout;
         let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup: Some(cleanup), may_arrive_late: false };
-        // Remember whether any try may have been applied. If so, a later error does not prove that the store has no
-        // claim, and the cleanup is still needed.
+        // Remember whether any try may have written the claim. If one may have, the claim must be cleaned up even if a
+        // later try fails with an error that means "nothing was written".
         let mut is_ambiguous = false;
         let error = loop {
             // The future owns its arguments, so that it can finish in the background after a timeout.
@@ -103,8 +103,8 @@ impl Writer {
                     (open.number, open.may_arrive_late) = (attempt, is_ambiguous);
                     return Ok(Claimed::Granted(open));
                 }
-                // The record has our token but the claim was not granted, so an earlier try was written and has already
-                // expired. Dropping `open` writes the cleanup, which records that this claim executed nothing.
+                // The record has our token, but the claim was not granted. So an earlier try wrote the claim, and the
+                // claim has since expired. Dropping `open` records that nothing was executed under it.
                 Ok(ClaimResult::Exists(found)) if found.record.token == token => return Err(ClaimError::Expired),
                 Ok(ClaimResult::Exists(found)) => {
                     if let Some(cleanup) = open.cleanup.take().filter(|_| is_ambiguous) {
@@ -125,8 +125,8 @@ impl Writer {
                     break ClaimError::Unavailable;
                 }
             }
-            // Check the deadline here too, because `with_deadline` ignores it if the call is ready at once. A store
-            // that fails immediately would otherwise be retried forever.
+            // Check the deadline here too, because `with_deadline` never times out a call that returns immediately. A
+            // store that fails immediately would otherwise be retried forever.
             if Instant::now() + CLAIM_RETRY_DELAY >= deadline {
                 break ClaimError::Unavailable;
             }
@@ -142,9 +142,10 @@ impl Writer {
         retry(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await
     }
 
-    /// Reserves memory for an outcome that is still unrecorded after its response was sent. If `unrecorded_bytes` is
-    /// used up, removes the body from the outcome instead. That is safe, because a retry of a completed operation then
-    /// gets `response-not-stored` and does not execute.
+    /// Reserves memory for the body of a response that was sent to its client but is not yet written to the store.
+    ///
+    /// If the body does not fit within `unrecorded_bytes`, removes it from the outcome instead. That is safe, because a
+    /// retry of a completed operation then gets `response-not-stored` and does not execute.
     pub(super) fn reserve_memory(&self, outcome: &mut Outcome) -> Option<SemaphorePermit<'_>> {
         let response = outcome.response.as_mut()?;
         let bytes = u32::try_from(response.body.stored_bytes()?.len()).unwrap_or(u32::MAX);
@@ -165,10 +166,10 @@ pub(super) struct OpenClaim<'a> {
     pub(super) token: Token,
     /// The attempt number, or zero until the claim is granted.
     pub(super) number: u32,
-    /// The event that ends the claim if it is abandoned: `Fail` or `Revert` if nothing was executed, or `MarkUnknown`
-    /// if the execution was lost.
+    /// The event to write if this guard is dropped without being closed. It is `Fail` or `Revert` while nothing has
+    /// been executed, and `MarkUnknown` once the operation may have taken effect.
     cleanup: Option<Event>,
-    /// Whether an unacknowledged copy of the claim may still reach the store.
+    /// Whether the claim was sent more than once, so that an unacknowledged write of it may still reach the store.
     may_arrive_late: bool,
 }
 
@@ -178,8 +179,8 @@ impl OpenClaim<'_> {
         self.cleanup = Some(cleanup);
     }
 
-    /// Cancels the cleanup, because the attempt has ended with `event`. `at` is the store's time of that write, if
-    /// known.
+    /// Consumes the guard without writing its cleanup event, because the attempt has ended with `event`. `at` is the
+    /// store's time when `event` was written, if known.
     ///
     /// If a write of the claim was never acknowledged, the node keeps checking for it. That write could still arrive
     /// after the record is deleted, and would then recreate the claim and block the key.
@@ -193,7 +194,7 @@ impl OpenClaim<'_> {
     }
 
     /// Ends the claim in a background task. The task first waits for `pending`, the store call that may still write the
-    /// claim, because a cleanup that arrived before the claim would have no effect.
+    /// claim. A write that ends the claim would have no effect if it reached the store before the claim itself.
     fn abandon_after(&mut self, pending: impl Future + Send + 'static) {
         let Some(cleanup) = self.cleanup.take() else { return };
         let Self { writer, id, token, .. } = *self;
@@ -238,8 +239,8 @@ where
             Ok(Err(error)) => tracing::warn!(operation = %id, %error, "failed to record outcome; retrying"),
             Err(_) => break,
         }
-        // Check the deadline here too, because `with_deadline` ignores it if the call is ready at once. A store that
-        // fails immediately would otherwise be retried forever.
+        // Check the deadline here too, because `with_deadline` never times out a call that returns immediately. A store
+        // that fails immediately would otherwise be retried forever.
         if Instant::now() + delay >= deadline {
             break;
         }

@@ -6,9 +6,11 @@
 -- Every transaction that makes a claim holds an advisory lock on the operation ID. Other transactions cannot see the
 -- uncommitted row, but they can test that lock without waiting.
 
--- Returns whether `_abandon` has been called for the claim with this token. The caller must hold the advisory lock of
--- the operation. Above READ COMMITTED, raises a serialization failure if `_abandon` committed after the snapshot of
--- this transaction was taken.
+-- Returns whether `_abandon` has undone the claim with this token. The caller must hold the advisory lock of the
+-- operation.
+--
+-- At REPEATABLE READ or SERIALIZABLE, this raises a serialization failure if `_abandon` committed after the current
+-- transaction took its snapshot.
 CREATE FUNCTION oncekey._is_abandoned(id uuid, token uuid) RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 BEGIN
@@ -16,7 +18,8 @@ BEGIN
         PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
         RETURN FOUND;
     END IF;
-    -- Test for the row by inserting it. A SELECT would miss a row that is newer than the snapshot.
+    -- Find out whether the row exists by trying to insert it. At this isolation level, a SELECT would miss a row that
+    -- was committed after this transaction took its snapshot.
     INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN true;
@@ -26,9 +29,11 @@ BEGIN
 END
 $$;
 
--- Inserts the record of a new claim, and returns whether the claim was granted. `replaced` is the expired or failed
--- record to delete first, and has a null ID if there is none. Never waits: returns false if another transaction is
--- using the record or has changed it. Also returns false for a claim that was abandoned.
+-- Inserts the record of a new claim, and returns whether the claim was granted. If the key has an expired or failed
+-- record, pass that as `replaced`, and it is deleted first. Otherwise the ID of `replaced` is null.
+--
+-- Returns false, without waiting, if another transaction is using the record or has changed it. Also returns false if
+-- `_abandon` has already undone this claim.
 --
 -- An in-transaction claim is inserted as `completed`, with its expiry already set. That is safe, because no other
 -- transaction sees the row before it has a response. It is also cheaper, because adding the response then usually
@@ -54,7 +59,8 @@ BEGIN
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
     ELSIF lease IS NULL THEN
-        -- Add a small margin for the time until `_complete_raw`, which otherwise has to move the expiry.
+        -- Set the expiry slightly later than `ttl` from now. If the response is recorded within that margin,
+        -- `_complete_raw` can leave the expiry unchanged, which saves an index update.
         expires := started + ttl + least(ttl / 1000, '1 second');
     ELSIF oncekey._is_abandoned(id, token) THEN
         RETURN false;
@@ -90,8 +96,8 @@ BEGIN
     ELSIF lease IS NOT NULL THEN
         RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
-    -- Limit the idle time, or a frozen client would hold the key for as long as its connection lasts. Then take the
-    -- shared lock that shows `_stats` when this claim was made.
+    -- Limit how long this transaction may be idle, so that a frozen client cannot hold the key indefinitely.
+    -- The shared lock holds the start time in its key, from which `_stats` computes the age of this claim.
     RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
@@ -144,8 +150,8 @@ BEGIN
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
-    -- Try twice. If the insert fails, another transaction may have just committed a record, which the second read
-    -- finds.
+    -- Read the record, and insert a claim if the key is free. If the insert is refused, another transaction may have
+    -- just committed a record, so a second pass reads again.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         IF FOUND THEN
@@ -159,8 +165,9 @@ BEGIN
             is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
                 route, method, path, idle_timeout, lease, token, unknown_ttl);
         ELSE
-            -- If the record is newer than our snapshot, the insert raises an error. Answer `in_progress`, so that the
-            -- caller tries a new transaction. Catching errors costs a subtransaction, so only this branch does it.
+            -- At this isolation level, the insert raises an error if another transaction wrote the record after our
+            -- snapshot. Catch it and return `in_progress`, so that the caller tries again in a new transaction. READ
+            -- COMMITTED has its own branch because an EXCEPTION block costs a subtransaction.
             BEGIN
                 is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
                     ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
@@ -172,15 +179,17 @@ BEGIN
     END LOOP;
 
     IF is_claimed AND resumable THEN
-        -- Mark the operation as resumable here, so that `_insert_claim` stays cheap for other claims. Also reset the
-        -- age and attempts that came from a failed record, because that age would shorten the retry window.
+        -- Mark the operation as resumable by setting `first_token`. Also reset `created_at` and `attempts`, which may
+        -- come from a failed record that this claim replaced. The time allowed for retries is counted from
+        -- `created_at`.
         first_token := token;
         UPDATE oncekey.idempotency_keys AS k SET first_token = token, created_at = k.started_at, attempts = 1
         WHERE k.id = operation_id;
     ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
         IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
-            -- The caller is repeating its own claim, whose commit was not acknowledged. Grant it again, and make this
-            -- commit wait for the standbys, which may not have the claim yet.
+            -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
+            -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim
+            -- yet.
             is_claimed := oncekey.confirm() IS NOT NULL;
             first_token := existing.first_token;
         ELSE
@@ -210,8 +219,8 @@ DECLARE
     id uuid := oncekey._operation_id(namespace, scope, key);
 BEGIN
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
-    -- Repeat the checks of `claim` in one expression, so that no unreadable record is stored. The NOT NULL constraints
-    -- of the table reject missing values.
+    -- Check the arguments as `claim` does, but in one expression. An invalid argument could otherwise produce a record
+    -- that cannot be read. Null arguments are left to the NOT NULL constraints of the table.
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
@@ -230,8 +239,8 @@ $$;
 -- Looks up a key without claiming it. The result is the same as from `claim`, except that it is `free` where `claim`
 -- would grant a claim.
 --
--- Call this in a short transaction of its own. To detect an uncommitted claim, it takes a shared advisory lock, and
--- nobody can claim the key until the transaction ends.
+-- Call this in a short transaction of its own. The function detects an uncommitted claim by trying to take the advisory
+-- lock of the operation. If it gets the lock, nobody can claim the key until the calling transaction ends.
 CREATE FUNCTION oncekey._lookup(
     operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea,
     OUT claim_age_seconds float8, OUT lease_left_seconds float8
@@ -296,13 +305,14 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
-    -- Remember the token, so that the claim is refused if a delayed call makes it later. Then delete some old tokens.
+    -- Remember the token for a day. A delayed call may still try to claim with this token, and must be refused. The
+    -- DELETE removes up to 100 remembered tokens that have expired.
     INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
     DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
         SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
         ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
-    -- Delete the record, unless an earlier attempt may have taken effect. A first attempt is deleted even if a sweep
-    -- has marked it as unknown, because we know that nothing ran.
+    -- Delete the record, unless an earlier attempt may have taken effect. If this was the first attempt, delete the
+    -- record even if a sweep has marked it `unknown`, because the caller knows that the work never started.
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
         AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
@@ -321,8 +331,9 @@ $$;
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
-    -- Look for the row version that the claim inserted. Completing updates the row and releasing deletes it, so that
-    -- version is still visible only if neither happened.
+    -- Check whether the row is still exactly as the claim inserted it. `ctid` identifies one version of a row.
+    -- Completing the claim replaces that version and releasing the claim deletes it, so it is found only if neither
+    -- happened.
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
         RAISE invalid_transaction_termination

@@ -8,15 +8,15 @@ BEGIN
 END
 $$;
 
--- Derives the operation ID from the namespace, scope and key, in the same way as `Identity::id` in Rust. Letting the
--- caller pass the ID would be cheaper, but a wrong ID would make the record unreadable.
+-- Derives the operation ID from the namespace, scope and key, in the same way as `Identity::id` in Rust. A claim
+-- computes the ID instead of accepting it as an argument, because a record with a wrong ID could not be read.
 --
--- The hash input is a label, and then each field with its length as an 8-byte prefix. `array_send` builds that in one
--- call. It writes a 4-byte length before each element, so an empty element before each field supplies the 4 leading
--- zero bytes. The 20-byte label then overwrites the 20-byte header of the array.
+-- The ID comes from a SHA-256 hash of a fixed label and four fields. Each field is preceded by its length in 8 bytes.
 CREATE FUNCTION oncekey._operation_id(namespace text, scope text, key text) RETURNS uuid LANGUAGE plpgsql AS $$
 DECLARE
-    -- The empty elements widen each length prefix to 8 bytes, as described above.
+    -- Build the input of the hash. `array_send` writes a header, and then each element after its length in 4 bytes. An
+    -- empty element adds 4 zero bytes, which widen the next length to 8 bytes. `overlay` replaces the header with the
+    -- label. Both are 20 bytes long.
     hash bytea := sha256(overlay(array_send(ARRAY[
         '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
     ]) PLACING 'oncekey/operation/v1' FROM 1));
@@ -40,11 +40,11 @@ CREATE FUNCTION oncekey._commit_durably() RETURNS boolean LANGUAGE sql AS $$
         ELSE set_config('synchronous_commit', 'on', true) IS NOT NULL END
 $$;
 
--- Makes the commit of the current transaction wait until the synchronous standbys have every record that the
--- transaction has seen. Returns false if there are no synchronous standbys to wait for.
+-- Makes the current transaction wait, when it commits, until the synchronous standbys have every record that it has
+-- read. Returns false if there are no synchronous standbys.
 --
--- Call this before replaying a response. PostgreSQL shows a commit that the standbys lack if the wait for them was
--- interrupted, or if the server restarted. A failover would then undo an operation whose response was replayed.
+-- Call this before replaying a response. A commit can be visible on the primary before the standbys have it, for
+-- example after a restart. Without this wait, a failover could undo an operation whose response was already replayed.
 CREATE FUNCTION oncekey.confirm() RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -60,9 +60,12 @@ BEGIN
 END
 $$;
 
--- Returns the state of a record at the time `at`, like `effective_state` in Rust. It can differ from the stored state:
--- a claim whose lease has passed is `unknown`, an expired record is `absent`, and an in-transaction claim is
--- `processing` until it has a response.
+-- Returns the state of the record `k` at the time `at`, like `effective_state` in Rust. It differs from the stored
+-- state in three cases:
+--
+-- - A claim whose lease has expired is `unknown`.
+-- - An expired record is `absent`.
+-- - An in-transaction claim is `processing` until it has a response.
 CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
     SELECT CASE
         WHEN k.expires_at IS NOT NULL AND k.completed_at IS NULL THEN 'processing'
@@ -72,7 +75,8 @@ CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETUR
         ELSE 'absent' END
 $$;
 
--- Returns why the outcome of a record, or of its previous attempt, is unknown at the time `at`.
+-- Returns the reason why the outcome of the record `k` is unknown at the time `at`. If a new attempt is running, this
+-- is the reason why the outcome of the previous attempt is unknown.
 CREATE FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
     SELECT CASE WHEN k.state = 'processing' AND k.deadline <= at THEN 'owner lost' ELSE coalesce(k.cause, 'unspecified') END
 $$;

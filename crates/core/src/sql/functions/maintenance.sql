@@ -1,4 +1,4 @@
--- Expiry, gauges and the schema's version.
+-- The functions that delete expired records, and that return the values for metrics and the version of the schema.
 
 -- Deletes up to `batch_size` expired records of any namespace, and returns their number. It first marks claims whose
 -- lease has passed as `unknown` and sets their expiry, because a record without an expiry is never deleted.
@@ -24,9 +24,11 @@ BEGIN
 END
 $$;
 
--- Returns the values for the gauges of a namespace. In-transaction claims are counted from their advisory locks,
--- because their rows are not visible yet (see `_insert_claim`). `completed_records` and `failed_records` come from a
--- sample of about 500 pages, so they are estimates if the table is larger.
+-- Returns the values for the metrics of a namespace.
+--
+-- In-transaction claims are counted from their advisory locks, because other sessions cannot see their uncommitted
+-- rows. `completed_records` and `failed_records` are estimated from a sample if the table has more than about 500
+-- pages.
 CREATE FUNCTION oncekey._stats(
     namespace text DEFAULT 'default',
     OUT open_claims bigint, OUT oldest_claim_age_seconds float8, OUT completed_records bigint, OUT size_bytes bigint,
@@ -53,7 +55,8 @@ BEGIN
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.namespace = namespace AND k.scope_source = 'sql';
-    -- `IS TRUE` hides the other conditions from the planner, so that it uses the index of unknown records.
+    -- Add the records that are stored as `unknown`. `IS TRUE` stops the planner from using an index for the conditions
+    -- in parentheses, so that it chooses the small index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
@@ -72,7 +75,7 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
     SELECT version FROM oncekey.oncekey_schema
 $$;
 
--- Returns the oldest version whose clients can still use the schema.
+-- Returns the oldest schema version that a client may have been built for, and still work with the installed schema.
 CREATE FUNCTION oncekey._oldest_supported_version() RETURNS integer
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
     SELECT oldest_supported_version FROM oncekey.oncekey_schema

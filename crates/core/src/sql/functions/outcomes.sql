@@ -4,9 +4,9 @@
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
 -- - `lease:ID:TOKEN`, from `claim` with a lease or from `_resume`.
--- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
---   fencing token followed by everything before the proof. For a webhook, the hash of the request's
---   body precedes the proof.
+-- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. PROOF is a SHA-256 hash of the claim's token and the
+--   rest of the string, so the string cannot be forged or changed. For a webhook, one more field comes before PROOF:
+--   the hash of the request's body.
 CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid LANGUAGE plpgsql AS $$
 BEGIN
     IF claim ~ '^sql:[0-9a-f-]+$' AND claim LIKE 'sql:________-____-____-____-____________'
@@ -31,9 +31,10 @@ $$;
 -- Records a response whose headers the caller has already filtered and encoded. `token` is null for an in-transaction
 -- claim. A null `body` records that the body was not stored. Returns false if the claim is no longer current.
 --
--- A leased claim can be completed even after its lease has passed, or after an operator has resolved it as `failed`, as
--- long as the record still has its token. The late response shows what really happened, and prevents a second
--- execution. A resumable operation is safe to run again, so there the `failed` state is kept.
+-- A leased claim can be completed even after its lease has expired, or after an operator has resolved it as `failed`,
+-- as long as the record still has the claim's token. The late response shows what really happened, and prevents a
+-- second execution. The exception is a `failed` resumable operation. It stays `failed`, because it is safe to run
+-- again.
 CREATE FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -53,14 +54,17 @@ BEGIN
         body := '';
     END IF;
     IF token IS NULL THEN
-        -- An in-transaction claim already has its final state, and an expiry that is usually late enough. `IS TRUE`
-        -- makes the planner use the primary key. On an empty table, the expiry index would look as cheap.
+        -- Add the response to an in-transaction claim. The row was inserted as `completed`, so its state stays the
+        -- same. Its expiry changes only if the response would otherwise be kept for less than `ttl`.
+        --
+        -- `IS TRUE` stops the planner from choosing the expiry index instead of the primary key.
         UPDATE oncekey.idempotency_keys AS k
         SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
             response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
         WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
     ELSE
-        -- A leased claim can be completed late, as described above.
+        -- Complete a leased claim if the record still has its token, even if the lease has expired. Recording a late
+        -- response prevents a second execution.
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'completed', cause = NULL,
             completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
@@ -102,8 +106,9 @@ BEGIN
     IF split_part(claim, ':', 5) <> '' THEN
         header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
     END IF;
-    -- The gateway may be ending this attempt at the same time. Both writes lock the row and require `processing`, so
-    -- only the first succeeds.
+    -- Record the response, if the record is still `processing` and the hash at the end of the claim string is valid.
+    -- The gateway may try to end the same attempt concurrently. Its write also requires `processing`, so only one of
+    -- the two writes succeeds.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'completed', completed_at = finished, cause = NULL,
         expires_at = finished + k.ttl_micros * interval '1 microsecond',
@@ -123,8 +128,9 @@ BEGIN
         IF NOT oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
             RETURN false;
         END IF;
-        -- This 5xx commits together with writes of the application. Set `transactional`, so that no operator can
-        -- resolve the record as `failed`, which would let a retry repeat those writes.
+        -- The transaction had already written something, so this 5xx commits together with the application's writes.
+        -- Set `transactional`, which stops operators from resolving the record as `failed`. A retry would then repeat
+        -- the writes.
         UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
         RETURN true;
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
@@ -215,7 +221,8 @@ END
 $$;
 
 -- Deletes the record of a claim, so that any request can use the key, and returns true. For a claim that a gateway
--- made, it does nothing and returns false. The gateway decides from the status of the response whether to release.
+-- made, it does nothing and returns false, because the gateway itself releases the key if the HTTP status calls for
+-- that.
 CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

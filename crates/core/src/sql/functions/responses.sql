@@ -33,13 +33,15 @@ BEGIN
 END
 $$;
 
--- Returns the stored form of a response's head, like `RecordedResponse::encode_head`.
+-- Returns the status and headers of a response in their stored form, like `RecordedResponse::encode_head` in Rust. The
+-- first line has the format's version, the status, and whether the body is stored. The headers and an empty line
+-- follow.
 CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) RETURNS bytea LANGUAGE sql STABLE AS $$
     SELECT convert_to(concat('1 ', status, CASE WHEN body IS NULL THEN E' not-stored\n' ELSE E' stored\n' END, header_lines, E'\n'), 'UTF8')
 $$;
 
--- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. A response that an
--- operator supplied may have trailers after the empty line, and those are left out.
+-- Returns the headers of a stored response as a JSON object. A repeated header becomes an array. HTTP trailers, which
+-- `head` can contain after an empty line, are left out.
 CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb LANGUAGE plpgsql AS $$
 BEGIN
     RETURN (

@@ -41,8 +41,8 @@ BEGIN
 
     found_result := oncekey._result(existing, fingerprint, started);
     IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.first_token IS NOT NULL THEN
-        -- The caller is repeating its own claim, whose commit was not acknowledged. Grant it again, and make this
-        -- commit wait for the standbys, which may not have the claim yet.
+        -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
+        -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim yet.
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
         RETURN;
@@ -69,8 +69,9 @@ BEGIN
 END
 $$;
 
--- Like `_complete_raw`, but records the success of any attempt of a resumable operation, even if a later attempt has
--- begun. `first_token` identifies the operation. Returns false if that operation has already ended.
+-- Records the response of a resumable operation. Unlike `_complete_raw`, it accepts the response of an earlier attempt
+-- even if a later attempt has claimed the key. The caller passes `first_token`, the token of the operation's first
+-- attempt. Returns false if the operation has already ended.
 CREATE FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea)
 RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -82,14 +83,17 @@ BEGIN
     END IF;
     SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.first_token = first_token AND k.state IN ('processing', 'unknown') FOR UPDATE;
-    -- If the operation has ended, pass a random token. `_complete_raw` then checks the arguments and returns false.
+    -- If the operation has ended, `current_token` is null. Pass a random token instead, which matches no record, so
+    -- that `_complete_raw` still validates the arguments and then returns false.
     RETURN oncekey._complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
 END
 $$;
 
--- Links the record of a step to its operation, so that sweeps delete the step once the record of the operation is gone.
--- If this database has no visible record of the operation, the step is kept for at least `fallback_ttl`. Returns false
--- unless the current transaction has claimed the step.
+-- Links the record of a step to the resumable operation that ran the step. Sweeps delete the step's record once the
+-- operation's record is gone. If the operation's record is not visible in this database, the step's record is kept for
+-- at least `fallback_ttl`.
+--
+-- Returns false unless the current transaction has claimed the step.
 CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
@@ -122,8 +126,9 @@ DECLARE
         ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
     orphans uuid[];
 BEGIN
-    -- Check again when the operation expires, or after one `ttl` if that is sooner. An operation that is still open
-    -- could complete now, and would then expire after one `ttl`.
+    -- Schedule the next check of each step whose operation still has a record. Use the expiry of that record, or one
+    -- `ttl` from now if that is sooner. An unfinished operation could complete now, and would then expire after one
+    -- `ttl`.
     UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
     FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
     orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s

@@ -2,8 +2,9 @@
 
 -- Returns whether a record should be reported to an operator at the time `at`, because its outcome is unknown.
 --
--- A resumable operation is reported only 15 minutes after its first claim, because a retry usually finishes it. From
--- then on, it is also reported while a later attempt runs. Otherwise constant retries would hide it.
+-- A resumable operation is not reported until 15 minutes after its first claim, because a retry usually finishes it
+-- sooner. After that, it is reported even while a retry is running. Otherwise a client that retries constantly would
+-- hide the operation from the operator.
 CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean
 LANGUAGE sql STABLE AS $$
     SELECT (k.first_token IS NULL OR k.created_at + interval '15 minutes' <= at) AND CASE oncekey._state(k, at)
@@ -12,8 +13,9 @@ LANGUAGE sql STABLE AS $$
         ELSE false END
 $$;
 
--- Returns a page of the unknown operations in a namespace, ordered by their latest claims. With `include_errors`, it
--- also returns operations with a recorded 5xx. To get the next page, pass the last `claim_no` as `after`.
+-- Returns a page of the unknown operations in a namespace, sorted by `claim_no`, the sequence number of each
+-- operation's latest claim. With `include_errors`, it also returns operations with a recorded 5xx. To get the next
+-- page, pass the last `claim_no` as `after`.
 CREATE FUNCTION oncekey.list_unknown(
     namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL,
     include_errors boolean DEFAULT false
@@ -24,7 +26,8 @@ CREATE FUNCTION oncekey.list_unknown(
 #variable_conflict use_variable
 DECLARE
     checked timestamptz := clock_timestamp();
-    -- The first page starts below zero, because records from `oncekey copy` have a negative `claim_no`.
+    -- The first page starts below zero, because records that `oncekey copy` imported from another store have a negative
+    -- `claim_no`.
     first_no bigint := coalesce(after + 1, -9223372036854775807);
 BEGIN
     IF namespace IS NULL THEN
@@ -34,9 +37,10 @@ BEGIN
     ELSIF include_errors IS NULL THEN
         PERFORM oncekey._reject('include_errors', 'true or false');
     END IF;
-    -- The three branches each use one index. They find records marked as unknown, passed leases that no sweep has
-    -- marked yet, and recorded 5xx responses. The last branch scans the finished records, because an index of errors
-    -- would slow down every request.
+    -- Combine three queries, so that each can use its own index:
+    -- 1. Records that are stored as `unknown`.
+    -- 2. Records that are still stored as `processing`, although their lease has expired.
+    -- 3. Recorded 5xx responses. This scans the finished records, because an index of errors would slow every request.
     RETURN QUERY (
         SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
             k.expires_at, NULL::integer, NULL::timestamptz, false
@@ -102,8 +106,10 @@ BEGIN
         head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
     END IF;
 
-    -- A concurrent change is never overwritten: PostgreSQL checks the WHERE clause again, or raises a serialization
-    -- failure. `failed` keeps the token, so that a late success can still be recorded and prevent a second execution.
+    -- Write the resolution, if the record is still as the operator saw it. The WHERE clause checks that.
+    --
+    -- For `failed`, keep the token of the claim. If the original attempt succeeds late, it can then still record its
+    -- response, which prevents a second execution.
     UPDATE oncekey.idempotency_keys AS k
     SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
         token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
@@ -121,8 +127,9 @@ BEGIN
         PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
             'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
     END IF;
-    -- Write the audit entry in the format of `AuditEntry::encode`. Its time must equal `completed_at`. That shows that
-    -- the record has not changed since this resolution, so that an operator can still correct it.
+    -- Write the audit entry, in the format of `AuditEntry::encode` in Rust. Give it the same time as the record's
+    -- `completed_at`. An operator can correct a resolution only while the two times are equal, which shows that the
+    -- record has not changed since.
     INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
     VALUES (finished, operation_id, namespace, jsonb_build_object(
         'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
@@ -134,10 +141,10 @@ END
 $$;
 
 -- Returns up to `batch_size` operations of a namespace that need an operator, and marks them as reported, so that no
--- other call returns them. It does not depend on sweeps, and never waits for another transaction.
+-- other call returns them. It finds expired claims even if no sweep has marked them `unknown`. It skips locked rows.
 --
--- Bitmap scans are disabled, because only a plain index scan marks the index entries of finished claims as dead. A
--- bitmap scan would read all those entries again in every call.
+-- Bitmap scans are disabled for speed. The index keeps entries for claims that have finished. A plain index scan marks
+-- those entries as dead and skips them next time, whereas a bitmap scan would read them again in every call.
 CREATE FUNCTION oncekey._report_unknown(namespace text, batch_size integer DEFAULT 100)
 RETURNS TABLE (operation_id uuid, route text, cause text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
