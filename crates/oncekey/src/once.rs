@@ -107,6 +107,9 @@ impl<D: Database> Once<D> {
 
     /// Adds values that may differ in a retry, such as a timestamp or a CSRF token: JSON pointers like `/sent_at`,
     /// `query:NAME` and `form:NAME`. Any other difference in the URL or the body makes it a different request.
+    ///
+    /// List passwords too. A record holds a fast hash of the rest of its request, against which anyone who reads the
+    /// database could test guesses.
     pub fn fingerprint_ignore<const N: usize>(self, fields: [&str; N]) -> Self {
         let fields = fields.map(|field| parse("fingerprint_ignore", field)).into();
         self.change(|settings| settings.recipe = settings.recipe.clone().with_ignored(fields))
