@@ -169,8 +169,9 @@ def test_background_task_of_an_error_can_read_what_the_handler_has_loaded(databa
     assert notified == ["alice"]
 
 
+@pytest.mark.parametrize("has_route_class", [False, True])
 @pytest.mark.parametrize("moment", ["during the rollback", "after the request"])
-def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: str) -> None:
+def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: str, has_route_class: bool) -> None:
     """asyncio cannot stop a thread, so the handler goes on while its request unwinds."""
     engine = create_engine(database.url("postgresql+psycopg"))
     has_debited, may_credit, has_ended = threading.Event(), threading.Event(), threading.Event()
@@ -192,8 +193,22 @@ def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: 
             may_credit.set()
             has_ended.wait(TIMEOUT)
 
+    class TimeoutRoute(APIRoute):
+        """Answers a cancellation itself, as a timeout does, so that no dependency sees it."""
+
+        def get_route_handler(self) -> Any:
+            handler = super().get_route_handler()
+
+            async def handle(request: Request) -> Response:
+                with suppress(asyncio.CancelledError):
+                    return await handler(request)
+                return Response(status_code=504)
+
+            return handle
+
     async def post_and_cancel() -> None:
-        async with httpx.AsyncClient(transport=httpx.ASGITransport(serve(engine, slow_transfer).app)) as client:
+        app = serve(engine, slow_transfer, TimeoutRoute if has_route_class else APIRoute).app
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(app)) as client:
             request = asyncio.create_task(client.post("http://shop/", headers=KEY))
             await asyncio.to_thread(has_debited.wait, TIMEOUT)
             request.cancel()

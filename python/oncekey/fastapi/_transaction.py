@@ -1,14 +1,18 @@
 """How a transactional route in FastAPI differs from one in Django."""
 
-from asyncio import CancelledError
 from contextlib import suppress
+from contextvars import ContextVar
 
+from oncekey._drivers.base import Connection
 from oncekey._errors import TransactionError, logger
 from oncekey._messages import Request
 from oncekey._modes.transactional import TransactionalExecution
-from oncekey._operation import current_context
 from oncekey._options import Settings
 from oncekey._store.base import Store
+
+# The transaction in which the request's handler runs, until `roll_back`. The thread of a `def` handler has its own copy
+# of this variable, which keeps the value if that thread outlives the transaction.
+_handlers_transaction: ContextVar[object] = ContextVar("oncekey_handlers_transaction", default=None)
 
 
 class RouteTransaction(TransactionalExecution):
@@ -41,13 +45,16 @@ class RouteTransaction(TransactionalExecution):
             )
             raise self._connection.usage_error
 
+    async def start(self, scope: object, connection: Connection | None = None) -> bool:
+        _handlers_transaction.set(self)
+        return await super().start(scope, connection)
+
     async def roll_back(self, error: BaseException | None = None) -> None:
-        if isinstance(error, CancelledError) and self._is_open and not self._connection.is_async:
-            # The request was cancelled, for example by a timeout, but a `def` handler keeps running in its thread. Stop
-            # the handler from beginning another transaction on this session. Nobody would end that transaction, so its
-            # row locks would stay held.
-            request = current_context()
-            self._connection.refuse_transactions(lambda: current_context() is request)
+        _handlers_transaction.set(None)
+        if self._is_open and not self._connection.is_async:
+            # Stop the handler from beginning another transaction on this session. After a timeout, a `def` handler
+            # keeps running in its thread. Nobody would end its next transaction, so its row locks would stay held.
+            self._connection.refuse_transactions(lambda: _handlers_transaction.get() is self)
         await super().roll_back(error)
 
     async def _prepare_rollback(self, status: int) -> None:
