@@ -2,8 +2,7 @@
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::database::{self, Database};
@@ -48,7 +47,8 @@ pub struct Once<D> {
 /// The state that the clones of a `Once` share, as long as they have the same schema and namespace.
 #[derive(Default)]
 pub(crate) struct Shared {
-    pub(crate) is_version_checked: AtomicBool,
+    /// Whether the role has the rights to reserve keys. It is set once the schema's version has been checked.
+    pub(crate) may_reserve: OnceLock<bool>,
     pub(crate) waiters: Waiters,
     pub(crate) sweeper: Sweeper,
     pub(crate) milestones: Milestones,

@@ -7,7 +7,6 @@
 //! After a crash, either the writes and the record both exist, or neither does and the key is free.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use oncekey_core::fingerprint::RequestParts;
@@ -18,7 +17,7 @@ use tokio::time::Instant;
 use crate::database::Database;
 use crate::error::Error;
 use crate::once::Once;
-use crate::sql::{Found, NewRecord, Recorded};
+use crate::sql::{Found, NewRecord, Origin, Recorded};
 use crate::telemetry::{self, Activity};
 
 // A duplicate polls at growing intervals, so that a long wait causes little load.
@@ -40,13 +39,15 @@ pub(crate) struct Operation<'a, D> {
     once: &'a Once<D>,
     route: Arc<str>,
     pub(crate) identity: Identity,
+    /// Set if the key is only reserved, so that its record has yet to be inserted.
+    reservation: Option<Origin>,
     /// The label with which the call counts if it ends now.
     pub(crate) outcome: &'static str,
 }
 
 impl<'a, D: Database> Operation<'a, D> {
     pub(crate) fn new(once: &'a Once<D>, route: Arc<str>, identity: Identity) -> Self {
-        Self { once, route, identity, outcome: "failed" }
+        Self { once, route, identity, reservation: None, outcome: "failed" }
     }
 
     /// Claims the key for `request`. While another transaction holds it, polls for up to `duplicate_wait`, and holds no
@@ -100,19 +101,24 @@ impl<'a, D: Database> Operation<'a, D> {
 
     /// Begins a transaction, and claims the key in it. Also returns what holds the key instead, if anything does.
     async fn try_claim(
-        &self,
+        &mut self,
         request: &RequestParts<'_>,
         fingerprint: &Fingerprint,
         is_likely_new: bool,
     ) -> Result<(D::Transaction, Option<Found>), Error> {
         let Once { database, sql, shared, .. } = self.once;
         let mut transaction = sql.begin(database).await?;
-        if !shared.is_version_checked.load(Ordering::Relaxed) {
-            sql.check_version::<D>(&mut transaction).await?;
-            shared.is_version_checked.store(true, Ordering::Relaxed);
+        if shared.may_reserve.get().is_none() {
+            _ = shared.may_reserve.set(sql.inspect::<D>(&mut transaction).await?);
         }
-        let labels = [&self.route, request.method.as_str(), request.path];
-        let found = sql.claim::<D>(&mut transaction, &self.identity, fingerprint, labels, is_likely_new).await?;
+        let origin = Origin::new(&self.identity, fingerprint, [&self.route, request.method.as_str(), request.path]);
+        let tries_reserving = is_likely_new && shared.may_reserve.get() == Some(&true);
+        if tries_reserving && sql.reserve::<D>(&mut transaction, self.identity.id()).await? {
+            self.reservation = Some(origin);
+            return Ok((transaction, None));
+        }
+        self.reservation = None;
+        let found = sql.claim::<D>(&mut transaction, &origin).await?;
         Ok((transaction, found))
     }
 
@@ -128,7 +134,10 @@ impl<'a, D: Database> Operation<'a, D> {
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
         let complete_and_commit = async {
-            self.once.sql.complete::<D>(&mut transaction, self.identity.id(), record).await?;
+            self.once
+                .sql
+                .complete::<D>(&mut transaction, self.identity.id(), self.reservation.as_ref(), record)
+                .await?;
             D::commit(transaction).await.map_err(Error::database::<D>)
         };
         telemetry::time_store_call("complete", complete_and_commit).await?;

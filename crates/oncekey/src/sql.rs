@@ -2,6 +2,10 @@
 //!
 //! Every parameter and result travels as `bytea`, so that an adapter needs only one type. A result with several
 //! values is JSON.
+//!
+//! A new key is usually only *reserved*, with locks, and its finished record is inserted just before the commit. That
+//! is about a quarter faster than claiming it, which inserts a row and later updates it. A reservation needs READ
+//! COMMITTED and rights on the table, so every other case calls `oncekey.claim`.
 
 use std::collections::BTreeMap;
 
@@ -28,11 +32,104 @@ const NOT_GRANTED: &str = "the application's role cannot call oncekey's function
     `GRANT USAGE ON SCHEMA oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`";
 const ROLE_CHANGED: &str = "the closure switched to a role that cannot record the response; end it with `SET LOCAL \
     ROLE NONE`, or with the role that it started with";
+const INVALID_STATUS: &str = "cannot record the response, because its status is not from 200 to 599";
 const UNREADABLE: &str = "cannot read what oncekey's SQL functions returned; run `oncekey check` on the database";
 const ENDED: &str = "the closure ended oncekey's transaction; remove its COMMIT or ROLLBACK, because oncekey \
     commits the writes together with the key";
 pub(crate) const ABORTED: &str = "the closure ignored a database error and returned `Ok`, but that error undid its \
     writes; run a statement that may fail in a nested transaction (a savepoint), or use ON CONFLICT";
+
+/// Returns the schema's version, the oldest version that it supports, and whether the role may reserve keys.
+const INSPECT: &str = "
+    SELECT convert_to(json_build_array(
+        oncekey._schema_version(), oncekey._oldest_supported_version(),
+        has_table_privilege('oncekey.idempotency_keys', 'SELECT')
+            AND has_table_privilege('oncekey.idempotency_keys', 'INSERT')
+            AND has_sequence_privilege('oncekey.idempotency_claims', 'USAGE')
+    )::text, 'UTF8') AS result";
+
+/// Takes the operation ID. It takes the same locks as `oncekey._insert_claim`: one that keeps other transactions from
+/// claiming the key, and one from which the gauges read the claim's age.
+const RESERVE: &str = "
+    SELECT boolsend(CASE
+        WHEN current_setting('transaction_isolation') <> 'read committed' THEN false
+        WHEN current_setting('transaction_read_only') = 'on' THEN false
+        WHEN NOT pg_try_advisory_xact_lock(uuid_hash_extended(encode($1, 'hex')::uuid, 0)) THEN false
+        WHEN NOT oncekey._reserve(encode($1, 'hex')::uuid) THEN false
+        ELSE oncekey._limit_idle_time('{idle_timeout} ms') AND pg_try_advisory_xact_lock_shared(
+            hashtext('oncekey.' || '{namespace}'), date_part('epoch', now() - timestamptz '2026-01-01Z')::integer
+        ) IS NOT NULL
+    END) AS result";
+
+/// Takes the parameters of [`COMPLETE`] and then those of [`CLAIM`], and inserts the row that those two would leave.
+const INSERT: &str = "
+    INSERT INTO oncekey.idempotency_keys (
+        id, response_status, response_head, response_body,
+        scope, idempotency_key, fingerprint, route, method, path, recipe,
+        created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        claim_no, token, owner, attempts, transactional, state, namespace, scope_source
+    ) VALUES (
+        encode($1, 'hex')::uuid, convert_from($2, 'UTF8')::smallint,
+        oncekey._encode_head(convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8'), nullif($4, ''::bytea)),
+        CASE WHEN $4 <> ''::bytea THEN $5::bytea END,
+        convert_from($6, 'UTF8'), convert_from($7, 'UTF8'), $8, convert_from($9, 'UTF8'), convert_from($10, 'UTF8'),
+        convert_from($11, 'UTF8'), convert_from($12, 'UTF8'),
+        now(), now(), now(), statement_timestamp(), statement_timestamp() + '{ttl} ms', 0, {ttl}e3, 2592000e6,
+        nextval('oncekey.idempotency_claims'), uuid_send(gen_random_uuid()),
+        uuid_send('00000000-0000-0000-0000-000000000000'), 1, true, 'completed', '{namespace}', 'sql'
+    ) RETURNING boolsend(oncekey._end_reservation() AND oncekey._commit_durably()) AS result";
+
+/// Takes the values of an [`Origin`], and returns a line of JSON followed by the recorded body.
+///
+/// `confirm` makes the commit before a replay wait for the synchronous standbys. A failover could otherwise undo the
+/// replayed operation.
+const CLAIM: &str = "
+    SELECT convert_to(jsonb_build_object(
+        'result', result, 'status', status, 'headers', headers, 'has_body', body IS NOT NULL,
+        'recipe', CASE WHEN result = 'key_reused' THEN oncekey._recipe(operation_id) END,
+        'is_confirmed', CASE WHEN result = 'completed' THEN oncekey.confirm() END
+    )::text || chr(10), 'UTF8') || coalesce(body, '') AS result
+    FROM oncekey.claim(
+        convert_from($1, 'UTF8'), convert_from($2, 'UTF8'), $3, '{ttl} ms', '{namespace}', convert_from($4, 'UTF8'),
+        convert_from($5, 'UTF8'), convert_from($6, 'UTF8'), convert_from($7, 'UTF8'), '{idle_timeout} ms'
+    )";
+
+/// Takes the operation ID, the status, the header lines, a flag and the body. No parameter can be null, so an empty
+/// flag marks a body that is not stored.
+const COMPLETE: &str = "
+    SELECT boolsend(oncekey._complete_raw(
+        encode($1, 'hex')::uuid, NULL, convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8'),
+        CASE WHEN $4 <> ''::bytea THEN $5::bytea END
+    )) AS result";
+
+/// Returns a [`TableUse`]. A transaction keeps a lock on each table that it has used, and the lock's mode shows whether
+/// it wrote. An `SIReadLock` does not count, because it can be left over from an earlier serializable transaction.
+const TABLE_USE: &str = "
+    SELECT convert_to(to_json(CASE bool_or(mode NOT IN ('AccessShareLock', 'RowShareLock'))
+        WHEN true THEN 'Written' WHEN false THEN 'Read' ELSE 'None'
+    END)::text, 'UTF8') AS result
+    FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace
+    WHERE pid = pg_backend_pid() AND mode <> 'SIReadLock' AND relkind IN ('r', 'p', 'f')
+        AND nspname NOT IN ('pg_catalog', '{schema}')";
+
+const STATS: &str =
+    "SELECT convert_to(to_json(stats)::text, 'UTF8') AS result FROM oncekey._stats('{namespace}') AS stats";
+
+/// What a record says about its request, as the parameters of a statement.
+pub(crate) struct Origin([Vec<u8>; 7]);
+
+impl Origin {
+    /// `labels` are the route, the method and the path that operators see.
+    pub(crate) fn new(identity: &Identity, fingerprint: &Fingerprint, labels: [&str; 3]) -> Self {
+        let [route, method, path] = labels.map(|label| label[..label.floor_char_boundary(MAX_LABEL_LENGTH)].into());
+        let (scope, key) = (identity.scope().value().into(), identity.key().as_str().into());
+        Self([scope, key, fingerprint.digest().into(), route, method, path, fingerprint.recipe().to_string().into()])
+    }
+
+    fn params(&self) -> [&[u8]; 7] {
+        self.0.each_ref().map(Vec::as_slice)
+    }
+}
 
 /// Why a key cannot be claimed.
 pub(crate) enum Found {
@@ -83,8 +180,9 @@ pub(crate) struct Stats {
 /// The statements for one set of settings. The settings are part of their text, so that no request encodes them.
 pub(crate) struct Statements {
     isolation: Option<&'static str>,
-    version: String,
-    claim_new: String,
+    inspect: String,
+    reserve: String,
+    insert: String,
     claim: String,
     complete: String,
     table_use: String,
@@ -95,62 +193,26 @@ pub(crate) struct Statements {
 impl Statements {
     pub(crate) fn new(settings: &Settings) -> Self {
         // The names go in after `qualify`, which would rewrite a namespace such as `oncekey.eu`. Neither needs quoting.
-        let select = |value: &str, from: &str| {
-            let statement = format!("SELECT {value} AS result {from}");
-            let statement = settings.schema.qualify(&statement).replace("{schema}", &settings.schema.to_string());
-            statement.replace("{namespace}", settings.namespace.as_str())
+        let statement = |text: &str| {
+            let text = settings.schema.qualify(text).replace("{schema}", &settings.schema.to_string());
+            let text = text.replace("{ttl}", &settings.ttl.as_millis().to_string());
+            let text = text.replace("{idle_timeout}", &settings.idle_timeout.as_millis().to_string());
+            text.replace("{namespace}", settings.namespace.as_str())
         };
-        let json = |value: &str| format!("convert_to({value}::text, 'UTF8')");
-
-        let [scope, key, route, method, path, recipe] =
-            [1, 2, 4, 5, 6, 7].map(|n| format!("convert_from(${n}, 'UTF8')"));
-        let (ttl, idle_timeout) = (settings.ttl.as_millis(), settings.idle_timeout.as_millis());
-        let arguments = format!(
-            "{scope}, {key}, $3, '{ttl} ms', '{{namespace}}', {route}, {method}, {path}, {recipe}, \
-             '{idle_timeout} ms', NULL, gen_random_uuid(), '30 days'"
-        );
-        // The value is a line of JSON, followed by the recorded body. `confirm` makes the commit before a replay
-        // wait for the synchronous standbys, because a failover could otherwise undo the replayed operation.
-        let found = json(
-            "jsonb_build_object('result', result, 'status', status, 'headers', headers, 'has_body', body IS NOT NULL, \
-             'recipe', CASE WHEN result = 'key_reused' THEN oncekey._recipe(operation_id) END, \
-             'is_confirmed', CASE WHEN result = 'completed' THEN oncekey.confirm() END)",
-        );
-        // A transaction keeps a lock on each table that it has used, and the lock's mode shows whether it wrote.
-        // An `SIReadLock` does not count, because it can be left over from an earlier serializable transaction.
-        let table_use = json(
-            "to_json(CASE bool_or(mode NOT IN ('AccessShareLock', 'RowShareLock')) \
-             WHEN true THEN 'Written' WHEN false THEN 'Read' ELSE 'None' END)",
-        );
-
         Self {
             isolation: settings.isolation_level.map(|level| match level {
                 IsolationLevel::ReadCommitted => "SET TRANSACTION ISOLATION LEVEL READ COMMITTED",
                 IsolationLevel::RepeatableRead => "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
                 IsolationLevel::Serializable => "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
             }),
-            version: select(
-                &json("json_build_array(oncekey._schema_version(), oncekey._oldest_supported_version())"),
-                "",
-            ),
-            claim_new: select(&format!("boolsend(oncekey._claim_new({arguments}))"), ""),
-            claim: select(
-                &format!("{found} || decode('0a', 'hex') || coalesce(body, '')"),
-                &format!("FROM oncekey.claim({arguments})"),
-            ),
-            complete: select(
-                "boolsend(oncekey._complete_raw(encode($1, 'hex')::uuid, NULL, convert_from($2, 'UTF8')::integer, \
-                 convert_from($3, 'UTF8'), CASE WHEN length($4::bytea) > 0 THEN $5::bytea END))",
-                "",
-            ),
-            table_use: select(
-                &table_use,
-                "FROM pg_locks JOIN pg_class AS c ON c.oid = relation JOIN pg_namespace AS n ON n.oid = relnamespace \
-                 WHERE pid = pg_backend_pid() AND mode <> 'SIReadLock' AND relkind IN ('r', 'p', 'f') \
-                 AND nspname NOT IN ('pg_catalog', '{schema}')",
-            ),
-            sweep: select(&json(&format!("oncekey.sweep({SWEEP_BATCH})")), ""),
-            stats: select(&json("to_json(stats)"), "FROM oncekey._stats('{namespace}') AS stats"),
+            inspect: statement(INSPECT),
+            reserve: statement(RESERVE),
+            insert: statement(INSERT),
+            claim: statement(CLAIM),
+            complete: statement(COMPLETE),
+            table_use: statement(TABLE_USE),
+            sweep: statement(&format!("SELECT convert_to(oncekey.sweep({SWEEP_BATCH})::text, 'UTF8') AS result")),
+            stats: statement(STATS),
         }
     }
 
@@ -163,45 +225,35 @@ impl Statements {
         Ok(transaction)
     }
 
-    /// Fails unless this release can use the installed schema.
-    pub(crate) async fn check_version<D: Database>(&self, transaction: &mut D::Transaction) -> Result<(), Error> {
-        let (version, oldest_supported): (u32, u32) = parse(&call::<D>(transaction, &self.version, &[]).await?)?;
+    /// Fails unless this release can use the installed schema. Returns whether the role may reserve keys.
+    pub(crate) async fn inspect<D: Database>(&self, transaction: &mut D::Transaction) -> Result<bool, Error> {
+        let (version, oldest_supported, may_reserve): (u32, u32, bool) =
+            parse(&call::<D>(transaction, &self.inspect, &[]).await?)?;
         if version < VERSION {
             Err(Error::usage(NOT_INSTALLED))
         } else if oldest_supported > VERSION {
             Err(Error::usage(TOO_NEW))
         } else {
-            Ok(())
+            Ok(may_reserve)
         }
     }
 
+    /// Reserves a new key for the transaction. Returns false if it cannot, and [`claim`](Self::claim) must decide.
+    pub(crate) async fn reserve<D: Database>(
+        &self,
+        transaction: &mut D::Transaction,
+        id: OperationId,
+    ) -> Result<bool, Error> {
+        Ok(is_true(&call::<D>(transaction, &self.reserve, &[id.as_bytes()]).await?))
+    }
+
     /// Claims a key for the transaction, without waiting for any other. Returns `None` if it now holds the key.
-    ///
-    /// `labels` are the route, the method and the path that operators see. If `is_likely_new`, a cheaper function is
-    /// tried first.
     pub(crate) async fn claim<D: Database>(
         &self,
         transaction: &mut D::Transaction,
-        identity: &Identity,
-        fingerprint: &Fingerprint,
-        labels: [&str; 3],
-        is_likely_new: bool,
+        origin: &Origin,
     ) -> Result<Option<Found>, Error> {
-        let [route, method, path] = labels.map(|label| &label[..label.floor_char_boundary(MAX_LABEL_LENGTH)]);
-        let recipe = fingerprint.recipe().to_string();
-        let params = [
-            identity.scope().value().as_bytes(),
-            identity.key().as_str().as_bytes(),
-            fingerprint.digest(),
-            route.as_bytes(),
-            method.as_bytes(),
-            path.as_bytes(),
-            recipe.as_bytes(),
-        ];
-        if is_likely_new && is_true(&call::<D>(transaction, &self.claim_new, &params).await?) {
-            return Ok(None);
-        }
-        let mut line = Bytes::from(call::<D>(transaction, &self.claim, &params).await?);
+        let mut line = Bytes::from(call::<D>(transaction, &self.claim, &origin.params()).await?);
         let body = line.split_off(line.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1));
         let row: ClaimRow = parse(&line)?;
         if row.result == "claimed" {
@@ -210,18 +262,28 @@ impl Statements {
         decode_found(row, body).map(Some).ok_or(Error::usage(UNREADABLE))
     }
 
-    /// Records a response. Fails unless the transaction still holds the claim.
+    /// Records a response. `reservation` is given if the key was reserved instead of claimed. Fails unless the
+    /// transaction still holds the key.
     pub(crate) async fn complete<D: Database>(
         &self,
         transaction: &mut D::Transaction,
         id: OperationId,
+        reservation: Option<&Origin>,
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
-        // No parameter can be null, so the fourth tells a body that is not stored from an empty one.
-        let has_body: &[u8] = if record.body.is_some() { b"1" } else { b"" };
+        let body = match record.status.as_u16() {
+            204 | 304 => Some(&[][..]),
+            200..600 => record.body,
+            _ => return Err(Error::usage(INVALID_STATUS)),
+        };
+        let has_body: &[u8] = if body.is_some() { b"1" } else { b"" };
         let (status, header_lines) = (record.status.as_str().as_bytes(), record.header_lines.as_bytes());
-        let params = [id.as_bytes(), status, header_lines, has_body, record.body.unwrap_or_default()];
-        match call::<D>(transaction, &self.complete, &params).await {
+        let params = [id.as_bytes(), status, header_lines, has_body, body.unwrap_or_default()];
+        let result = match reservation {
+            Some(origin) => call::<D>(transaction, &self.insert, &[&params[..], &origin.params()].concat()).await,
+            None => call::<D>(transaction, &self.complete, &params).await,
+        };
+        match result {
             Ok(is_current) if is_true(&is_current) => Ok(()),
             Ok(_) => Err(Error::usage(ENDED)),
             // The claim had the privileges, so the role has changed since, as for row-level security. A grant would
@@ -261,6 +323,8 @@ async fn call<D: Database>(transaction: &mut D::Transaction, sql: &str, params: 
         Some("42501") => Error::usage_caused_by(NOT_GRANTED, error),
         // `in_failed_sql_transaction`
         Some("25P02") => Error::usage(ABORTED),
+        // `invalid_cursor_name`, because the cursor of a reservation has ended with its transaction
+        Some("34000") => Error::usage(ENDED),
         _ => Error::database::<D>(error),
     })
 }

@@ -40,8 +40,8 @@ async fn commit_whose_answer_is_lost_is_replayed() {
             drop(gate);
             proxy.wait_for_holds(Direction::Down, 1).await;
             proxy.cut(CloseMode::Rst);
-            proxy.release();
         });
+        proxy.release();
         assert_eq!(first.summary(), expected);
         if let Some(retry) = retry {
             assert!(first.text().contains("could not be confirmed"), "{first:?}");

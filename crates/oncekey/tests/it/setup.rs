@@ -4,11 +4,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey::Once;
+use oncekey::{IsolationLevel, Once};
 use sqlx::PgPool;
 
-use crate::fixture::{Driver as _, Log, Shop};
-use crate::steps::send;
+use crate::fixture::{Driver as _, Log, Shop, post};
+use crate::steps::{Table, handle, send};
 
 #[tokio::test]
 async fn several_processes_can_install_at_once() {
@@ -59,6 +59,42 @@ async fn role_needs_only_the_grants_that_the_error_names() {
     once.install().await.unwrap();
     assert_eq!(send(&once, "k", "insert a").await.summary(), "201");
     assert_eq!(send(&once, "k", "insert a").await.summary(), "201 replay");
+}
+
+#[tokio::test]
+async fn results_are_the_same_where_a_key_cannot_be_reserved() {
+    let shop = Shop::open().await;
+    let once = shop.once().await.require_key(false).isolation_level(IsolationLevel::RepeatableRead);
+    Table::load().check(&shop, async |key, script| handle(&once, "alice", post(key, script)).await).await;
+}
+
+#[tokio::test]
+async fn reserved_key_gets_the_same_record_as_a_claimed_one() {
+    const RECORDS: &str = "(
+        SELECT DISTINCT to_jsonb(k) - '{id,claim_no,token,scope,created_at,started_at,deadline,completed_at,expires_at}'::text[]
+        FROM oncekey.idempotency_keys AS k
+        WHERE expires_at - completed_at BETWEEN '48 hours' AND '48 hours 1 second' AND created_at = deadline
+    ) AS records";
+    let shop = Shop::open().await;
+    let reserving = shop.once().await;
+    let claiming = reserving.clone().isolation_level(IsolationLevel::RepeatableRead);
+    for (scope, once, reservations) in [("reserved", &reserving, 1), ("claimed", &claiming, 0)] {
+        for (key, steps) in [("a", "header X-Tag:é, large"), ("b", "return 204"), ("c", "stream"), ("d", "empty")] {
+            handle(once, scope, post(key, format!("\n{steps}"))).await;
+        }
+        let script =
+            format!("\nsql INSERT INTO entries (tag,name) SELECT '{scope}',name FROM pg_cursors WHERE is_holdable");
+        handle(&once.clone().namespace("cursors").ttl(Duration::from_hours(1)), scope, post("e", script)).await;
+        assert_eq!(shop.entries(scope).await, reservations);
+    }
+    assert_eq!((shop.count("oncekey.idempotency_keys").await, shop.count(RECORDS).await), (10, 4));
+}
+
+#[tokio::test]
+async fn read_only_server_gets_503_before_the_closure_runs() {
+    let shop = Shop::open().await;
+    shop.execute(&format!("ALTER DATABASE {} SET default_transaction_read_only = on", shop.name)).await;
+    assert_eq!(send(&shop.once().await, "k", "insert a").await.summary(), "503 store-unavailable");
 }
 
 #[tokio::test]

@@ -57,6 +57,7 @@ pub(crate) async fn run_script<D: Driver>(connection: &mut Connection<D>, script
                 return Ending { is_ok: step == "return", status: argument.parse().unwrap(), ..ending };
             }
             "stream" => return Ending { status: 200, is_stream: true, ..ending },
+            "empty" => return Ending { body: Vec::new(), ..ending },
             "large" => return Ending { status: 200, body: vec![0; 1024 * 1024 + 1], ..ending },
             _ => panic!("the step {step}"),
         };

@@ -77,8 +77,8 @@ impl Attempt {
     /// Returns the claim of a [transactional route](crate::Route::transactional), or `None` on any other route.
     ///
     /// Pass it to the SQL function `oncekey.complete` or `oncekey.complete_text` as the last statement of your
-    /// transaction. Then commit, and send the same response. The function fails if another attempt has taken over the
-    /// key, so that only one attempt can commit (protocol rule X2).
+    /// transaction. Then commit, and send the response that you recorded. The function fails if another attempt has
+    /// taken over the key, so that only one attempt can commit (protocol rule X2).
     ///
     /// The value is ASCII, and the request header `Oncekey-Claim` has it too. Do not log it, because it allows its
     /// holder to record a response.

@@ -1,4 +1,4 @@
-//! The optional Redis lock, which saves duplicates on other nodes from polling the store (protocol rule W5).
+//! The optional Redis lock. Duplicates on other nodes wait for it, and need not poll the store (protocol rule W5).
 //!
 //! A node takes the lock after the store has granted its claim, and frees it after recording the
 //! outcome. Duplicates on other nodes wait for the lock instead of claiming and polling. A missing lock

@@ -24,7 +24,7 @@ use super::reply::Reply;
 /// Returns whether a call that got `reply` may be following a redirect, which was recorded under the same key. Such a
 /// call needs a separate record.
 ///
-/// A request that follows a redirect has a new URL, so it usually gets `KeyReused`. That reply always returns `true`,
+/// A request that follows a redirect has a new URL, so it usually gets `KeyReused`. The result is then always `true`,
 /// even if the original request still seems to be running. The client can follow the redirect before this node sees
 /// that it was recorded.
 pub(super) fn may_continue(reply: &Reply) -> bool {

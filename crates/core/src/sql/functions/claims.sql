@@ -326,8 +326,18 @@ BEGIN
 END
 $$;
 
--- Raises an error if a transaction commits an in-transaction claim that it has neither completed nor released. The
--- deferred trigger below calls this at commit. Otherwise a `completed` record without a response would be committed.
+-- Raises the error for a transaction that tries to commit before it has recorded a response or released its claim.
+CREATE FUNCTION oncekey._reject_commit() RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    RAISE invalid_transaction_termination
+        USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
+        HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
+            'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+END
+$$;
+
+-- Refuses the commit of an in-transaction claim that has no response yet. The deferred trigger below calls this at
+-- commit. Without it, the writes of the application could commit with a record that no retry can replay.
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
@@ -336,10 +346,7 @@ BEGIN
     -- happened.
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
-        RAISE invalid_transaction_termination
-            USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
-            HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
-                'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+        PERFORM oncekey._reject_commit();
     END IF;
     RETURN NULL;
 END
@@ -348,7 +355,35 @@ $$;
 CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED
     FOR EACH ROW WHEN (NEW.expires_at IS NOT NULL AND NEW.completed_at IS NULL) EXECUTE FUNCTION oncekey._require_outcome();
 
+-- Reserves a key that has no record, without writing anything. Returns false if the key has a record. The caller must
+-- hold the advisory lock of the operation, at READ COMMITTED, and must later insert the finished record itself. The Rust
+-- library does so, because writing a record once costs less than inserting a claim and then updating it.
+--
+-- A reservation has no row for the trigger above to check, so a cursor refuses an early commit instead. COMMIT must
+-- run the query of every cursor WITH HOLD that is still open, and this query raises an error.
+CREATE FUNCTION oncekey._reserve(operation_id uuid) RETURNS boolean LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+    IF FOUND THEN
+        RETURN false;
+    END IF;
+    EXECUTE 'DECLARE oncekey_reservation NO SCROLL CURSOR WITH HOLD FOR SELECT oncekey._reject_commit()';
+    RETURN true;
+END
+$$;
+
+-- Closes the cursor of `_reserve`, so that the transaction can commit, and returns true. Raises `invalid_cursor_name`
+-- if the transaction that made the reservation has already ended.
+CREATE FUNCTION oncekey._end_reservation() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+    reservation pg_catalog.refcursor := 'oncekey_reservation';
+BEGIN
+    CLOSE reservation;
+    RETURN true;
+END
+$$;
+
 REVOKE ALL ON FUNCTION
     oncekey._is_abandoned, oncekey._insert_claim, oncekey.claim, oncekey._claim_new, oncekey._lookup, oncekey._recipe,
-    oncekey._abandon, oncekey._require_outcome
+    oncekey._abandon, oncekey._reject_commit, oncekey._require_outcome, oncekey._reserve, oncekey._end_reservation
 FROM PUBLIC;
