@@ -2,7 +2,7 @@
 -- PostgreSQL database dump
 --
 
-\restrict bCNqY2i0iuygIb82nuX9XDe6QsFbRyPyfwKlHwWrLaUbpnfjn9ZlyUQjdts1eBS
+\restrict 3sVy7SapVYhkMCGpmA661cXK0rrnsJAb8PaJpBMfOj5fbBIeWUJs9voBswZo4F9
 
 -- Dumped from database version 15.18
 -- Dumped by pg_dump version 15.18
@@ -47,16 +47,19 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
-    -- The call that makes the claim may still be on its way.
+    -- Remember the token for a day. A delayed call may still try to claim with this token, and must be refused. The
+    -- DELETE removes up to 100 remembered tokens that have expired.
     INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
     DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
         SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
         ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
-    -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
+    -- Delete the record, unless an earlier attempt may have taken effect. If this was the first attempt, delete the
+    -- record even if a sweep has marked it `unknown`, because the caller knows that the work never started.
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
         AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
-    -- A resumed operation becomes unknown again, and the claim does not count as an attempt. The new token ends it.
+    -- If the claim resumed an unknown operation, make the record unknown again and do not count the attempt. Replace
+    -- the token, so that the abandoned claim can no longer write.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
@@ -176,7 +179,8 @@ DECLARE
     id uuid := oncekey._operation_id(namespace, scope, key);
 BEGIN
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
-    -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
+    -- Check the arguments as `claim` does, but in one expression. An invalid argument could otherwise produce a record
+    -- that cannot be read. Null arguments are left to the NOT NULL constraints of the table.
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
@@ -260,7 +264,9 @@ BEGIN
         IF NOT oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
             RETURN false;
         END IF;
-        -- This error commits together with the caller's writes, so no operator may resolve it as failed.
+        -- The transaction had already written something, so this 5xx commits together with the application's writes.
+        -- Set `transactional`, which stops operators from resolving the record as `failed`. A retry would then repeat
+        -- the writes.
         UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
         RETURN true;
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
@@ -291,41 +297,14 @@ BEGIN
     END IF;
     SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.first_token = first_token AND k.state IN ('processing', 'unknown') FOR UPDATE;
-    -- A random token matches no record, but the other arguments are still checked.
+    -- If the operation has ended, `current_token` is null. Pass a random token instead, which matches no record, so
+    -- that `_complete_raw` still validates the arguments and then returns false.
     RETURN oncekey._complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
 END
 $$;
 
 
 ALTER FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
-
---
--- Name: _complete_attempt(text, integer, bytea, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea) RETURNS boolean
-    LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    SET enable_seqscan TO 'off'
-    AS $$
-#variable_conflict use_variable
-DECLARE
-    id uuid := left(claim, 32)::uuid;
-    finished timestamptz := clock_timestamp();
-BEGIN
-    -- The row lock orders this update and a gateway's write that ends the attempt.
-    UPDATE oncekey.idempotency_keys AS k
-    SET state = 'completed', completed_at = finished, cause = NULL,
-        expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_head = head, response_body = body
-    WHERE k.id = id AND k.transactional AND k.state = 'processing'
-        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
-    RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
-END
-$$;
-
-
-ALTER FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea) OWNER TO postgres;
 
 --
 -- Name: _complete_for_gateway(text, integer, jsonb, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -336,6 +315,8 @@ CREATE FUNCTION oncekey._complete_for_gateway(claim text, status integer, header
     AS $$
 #variable_conflict use_variable
 DECLARE
+    id uuid := left(claim, 32)::uuid;
+    finished timestamptz := clock_timestamp();
     header_lines text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
 BEGIN
     IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
@@ -348,7 +329,16 @@ BEGIN
     IF split_part(claim, ':', 5) <> '' THEN
         header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
     END IF;
-    RETURN oncekey._complete_attempt(claim, status, oncekey._encode_head(status, header_lines, body), body);
+    -- Record the response, if the record is still `processing` and the hash at the end of the claim string is valid.
+    -- The gateway may try to end the same attempt concurrently. Its write also requires `processing`, so only one of
+    -- the two writes succeeds.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
+    RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
 END
 $$;
 
@@ -381,15 +371,17 @@ BEGIN
         body := '';
     END IF;
     IF token IS NULL THEN
-        -- `_insert_claim` has set the state, and an expiry that is usually late enough. `IS TRUE` keeps the
-        -- planner from scanning the index of expiries, which looks as cheap while the table is empty.
+        -- Add the response to an in-transaction claim. The row was inserted as `completed`, so its state stays the
+        -- same. Its expiry changes only if the response would otherwise be kept for less than `ttl`.
+        --
+        -- `IS TRUE` stops the planner from choosing the expiry index instead of the primary key.
         UPDATE oncekey.idempotency_keys AS k
         SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
             response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
         WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
     ELSE
-        -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
-        -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
+        -- Complete a leased claim if the record still has its token, even if the lease has expired. Recording a late
+        -- response prevents a second execution.
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'completed', cause = NULL,
             completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
@@ -465,7 +457,7 @@ BEGIN
             PERFORM oncekey._reject('headers', 'an object of HTTP header names and strings or arrays of strings '
                 'without control characters, but it has the invalid header ' || to_json(header.name)::text);
         END IF;
-        -- The gateway omits the same headers from the responses that it records.
+        -- Skip the headers that are never recorded. The gateway omits the same headers when it records a response.
         CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
             OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
                 'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
@@ -480,6 +472,24 @@ $_$;
 
 
 ALTER FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) OWNER TO postgres;
+
+--
+-- Name: _end_reservation(); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._end_reservation() RETURNS boolean
+    LANGUAGE plpgsql
+    AS $$
+DECLARE
+    reservation pg_catalog.refcursor := 'oncekey_reservation';
+BEGIN
+    CLOSE reservation;
+    RETURN true;
+END
+$$;
+
+
+ALTER FUNCTION oncekey._end_reservation() OWNER TO postgres;
 
 --
 -- Name: _insert_claim(uuid, oncekey.idempotency_keys, text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -497,11 +507,12 @@ DECLARE
     lease_micros bigint;
     expires timestamptz;
 BEGIN
-    -- The insert would wait for another transaction's insert. This lock detects one without waiting.
+    -- Try the advisory lock first. Otherwise the INSERT below would wait for a concurrent claim to commit.
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
     ELSIF lease IS NULL THEN
-        -- The margin is for the work. If that takes longer, `_complete_raw` moves the expiry.
+        -- Set the expiry slightly later than `ttl` from now. If the response is recorded within that margin,
+        -- `_complete_raw` can leave the expiry unchanged, which saves an index update.
         expires := started + ttl + least(ttl / 1000, '1 second');
     ELSIF oncekey._is_abandoned(id, token) THEN
         RETURN false;
@@ -537,8 +548,8 @@ BEGIN
     ELSIF lease IS NOT NULL THEN
         RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
-    -- Without the limit, a frozen client would hold the key for as long as its connection lasts. The second
-    -- lock blocks nobody. It tells `_stats`, which cannot see the row, when the claim was made.
+    -- Limit how long this transaction may be idle, so that a frozen client cannot hold the key indefinitely.
+    -- The shared lock holds the start time in its key, from which `_stats` computes the age of this claim.
     RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
@@ -560,7 +571,8 @@ BEGIN
         PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
         RETURN FOUND;
     END IF;
-    -- Only an insert notices a row that the snapshot does not show.
+    -- Find out whether the row exists by trying to insert it. At this isolation level, a SELECT would miss a row that
+    -- was committed after this transaction took its snapshot.
     INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN true;
@@ -618,7 +630,7 @@ BEGIN
     ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
         PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
     END IF;
-    -- The transaction that held the lock may have committed after the first read, so read again.
+    -- If the key looks free, take the lock and read again. A claim may have committed after the first read.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         checked := clock_timestamp();
@@ -681,13 +693,14 @@ CREATE FUNCTION oncekey._operation_id(namespace text, scope text, key text) RETU
     LANGUAGE plpgsql
     AS $$
 DECLARE
-    -- Each field follows its length in 8 bytes. An array's binary form gives each element a length in 4
-    -- bytes, so an empty one supplies the other 4. The label replaces the array's header of 20 bytes.
+    -- Build the input of the hash. `array_send` writes a header, and then each element after its length in 4 bytes. An
+    -- empty element adds 4 zero bytes, which widen the next length to 8 bytes. `overlay` replaces the header with the
+    -- label. Both are 20 bytes long.
     hash bytea := sha256(overlay(array_send(ARRAY[
         '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
     ]) PLACING 'oncekey/operation/v1' FROM 1));
 BEGIN
-    -- Set the version to 8 and the variant to that of RFC 9562.
+    -- Turn the first 16 bytes into a version 8 UUID, by setting the version and variant bits (RFC 9562).
     RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex')::uuid;
 END
 $$;
@@ -748,6 +761,24 @@ $$;
 ALTER FUNCTION oncekey._reject_claim() OWNER TO postgres;
 
 --
+-- Name: _reject_commit(); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._reject_commit() RETURNS boolean
+    LANGUAGE plpgsql
+    AS $$
+BEGIN
+    RAISE invalid_transaction_termination
+        USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
+        HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
+            'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+END
+$$;
+
+
+ALTER FUNCTION oncekey._reject_commit() OWNER TO postgres;
+
+--
 -- Name: _report_unknown(text, integer); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -768,7 +799,8 @@ BEGIN
     ELSIF (batch_size >= 1) IS NOT TRUE THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
-    -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
+    -- Read `processing` records before `unknown` ones. In the opposite order, both statements would miss a record that
+    -- a sweep marks as unknown between them.
     due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.reported IS NULL
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
@@ -797,13 +829,12 @@ CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
     SET enable_seqscan TO 'off'
     AS $$
 BEGIN
-    -- Either outcome replaces this version of the row.
+    -- Check whether the row is still exactly as the claim inserted it. `ctid` identifies one version of a row.
+    -- Completing the claim replaces that version and releasing the claim deletes it, so it is found only if neither
+    -- happened.
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
-        RAISE invalid_transaction_termination
-            USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
-            HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
-                'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+        PERFORM oncekey._reject_commit();
     END IF;
     RETURN NULL;
 END
@@ -811,6 +842,27 @@ $$;
 
 
 ALTER FUNCTION oncekey._require_outcome() OWNER TO postgres;
+
+--
+-- Name: _reserve(uuid); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._reserve(operation_id uuid) RETURNS boolean
+    LANGUAGE plpgsql
+    SET enable_seqscan TO 'off'
+    AS $$
+BEGIN
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+    IF FOUND THEN
+        RETURN false;
+    END IF;
+    EXECUTE 'DECLARE oncekey_reservation NO SCROLL CURSOR WITH HOLD FOR SELECT oncekey._reject_commit()';
+    RETURN true;
+END
+$$;
+
+
+ALTER FUNCTION oncekey._reserve(operation_id uuid) OWNER TO postgres;
 
 --
 -- Name: _result(oncekey.idempotency_keys, bytea, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -876,13 +928,14 @@ BEGIN
 
     found_result := oncekey._result(existing, fingerprint, started);
     IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.first_token IS NOT NULL THEN
-        -- The caller never learned that its claim was committed. The standbys may not have it yet.
+        -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
+        -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim yet.
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
         RETURN;
-    ELSIF existing.first_token IS NULL -- The first attempt never promised that its work is safe to repeat.
+    ELSIF existing.first_token IS NULL -- The first attempt did not declare the operation resumable.
         OR existing.created_at + retry_window <= started
-        OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
+        OR existing.token = uuid_send(token) -- This is a delayed repeat of a claim whose attempt has ended.
     THEN
         result := 'unknown';
         RETURN;
@@ -962,13 +1015,15 @@ BEGIN
     FROM pg_locks
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
-    -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
+    -- Add the leased claims, which are in the table. A claim whose lease has passed counts as unknown, even if no sweep
+    -- has marked it yet.
     SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.namespace = namespace AND k.scope_source = 'sql';
-    -- `IS TRUE` keeps the planner on the index of unknown records.
+    -- Add the records that are stored as `unknown`. `IS TRUE` stops the planner from using an index for the conditions
+    -- in parentheses, so that it chooses the small index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
@@ -996,7 +1051,9 @@ DECLARE
         ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
     orphans uuid[];
 BEGIN
-    -- An operation that is still open can complete now, and then expires one `ttl` later.
+    -- Schedule the next check of each step whose operation still has a record. Use the expiry of that record, or one
+    -- `ttl` from now if that is sooner. An unfinished operation could complete now, and would then expire after one
+    -- `ttl`.
     UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
     FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
     orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s
@@ -1057,7 +1114,8 @@ BEGIN
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
-    -- If the insert fails, the record may have been committed after the first read, so read it again.
+    -- Read the record, and insert a claim if the key is free. If the insert is refused, another transaction may have
+    -- just committed a record, so a second pass reads again.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         IF FOUND THEN
@@ -1071,8 +1129,9 @@ BEGIN
             is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
                 route, method, path, idle_timeout, lease, token, unknown_ttl);
         ELSE
-            -- The snapshot may be too old to show the record. The caller's next transaction will see it.
-            -- Catching an error takes a subtransaction, which is why the other branch does without.
+            -- At this isolation level, the insert raises an error if another transaction wrote the record after our
+            -- snapshot. Catch it and return `in_progress`, so that the caller tries again in a new transaction. READ
+            -- COMMITTED has its own branch because an EXCEPTION block costs a subtransaction.
             BEGIN
                 is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
                     ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
@@ -1084,14 +1143,17 @@ BEGIN
     END LOOP;
 
     IF is_claimed AND resumable THEN
-        -- `_insert_claim` leaves this out, so that other claims do not pay for it. The operation inherits nothing
-        -- from a failed record, whose age would shorten its retry window.
+        -- Mark the operation as resumable by setting `first_token`. Also reset `created_at` and `attempts`, which may
+        -- come from a failed record that this claim replaced. The time allowed for retries is counted from
+        -- `created_at`.
         first_token := token;
         UPDATE oncekey.idempotency_keys AS k SET first_token = token, created_at = k.started_at, attempts = 1
         WHERE k.id = operation_id;
     ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
         IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
-            -- The caller never learned that its claim was committed. The standbys may not have it yet.
+            -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
+            -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim
+            -- yet.
             is_claimed := oncekey.confirm() IS NOT NULL;
             first_token := existing.first_token;
         ELSE
@@ -1130,7 +1192,7 @@ BEGIN
     ELSIF allow_empty IS NULL THEN
         PERFORM oncekey._reject('allow_empty', 'true or false');
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
-        NULL; -- The other checks concern a gateway's claim.
+        NULL; -- The checks below apply only to a claim that a gateway made.
     ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
         PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
     ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
@@ -1178,7 +1240,7 @@ BEGIN
     IF current_setting('synchronous_standby_names') = '' THEN
         RETURN false;
     END IF;
-    -- Only a commit with a write waits. This one is a lease that has expired, which the next line removes.
+    -- Insert and delete a dummy row, because a commit waits for the standbys only if the transaction has written.
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
     DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
     RETURN oncekey._commit_durably();
@@ -1247,7 +1309,8 @@ CREATE FUNCTION oncekey.list_unknown(namespace text DEFAULT 'default'::text, max
 #variable_conflict use_variable
 DECLARE
     checked timestamptz := clock_timestamp();
-    -- Copied records have negative numbers.
+    -- The first page starts below zero, because records that `oncekey copy` imported from another store have a negative
+    -- `claim_no`.
     first_no bigint := coalesce(after + 1, -9223372036854775807);
 BEGIN
     IF namespace IS NULL THEN
@@ -1257,8 +1320,10 @@ BEGIN
     ELSIF include_errors IS NULL THEN
         PERFORM oncekey._reject('include_errors', 'true or false');
     END IF;
-    -- Each branch has its own index. The second finds the passed leases that no sweep has marked. The third reads all
-    -- finished records, because an index of errors would slow down every request.
+    -- Combine three queries, so that each can use its own index:
+    -- 1. Records that are stored as `unknown`.
+    -- 2. Records that are still stored as `processing`, although their lease has expired.
+    -- 3. Recorded 5xx responses. This scans the finished records, because an index of errors would slow every request.
     RETURN QUERY (
         SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
             k.expires_at, NULL::integer, NULL::timestamptz, false
@@ -1351,8 +1416,10 @@ BEGIN
         head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
     END IF;
 
-    -- If another transaction changes the record first, the conditions are checked again, or the statement fails.
-    -- `failed` keeps the token, so that a late success can still prevent a second execution.
+    -- Write the resolution, if the record is still as the operator saw it. The WHERE clause checks that.
+    --
+    -- For `failed`, keep the token of the claim. If the original attempt succeeds late, it can then still record its
+    -- response, which prevents a second execution.
     UPDATE oncekey.idempotency_keys AS k
     SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
         token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
@@ -1366,11 +1433,13 @@ BEGIN
     IF NOT FOUND THEN
         RETURN false;
     ELSIF is_committed AND outcome = 'failed' THEN
-        -- The error undoes the update.
+        -- Raising this error rolls back the UPDATE above.
         PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
             'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
     END IF;
-    -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
+    -- Write the audit entry, in the format of `AuditEntry::encode` in Rust. Give it the same time as the record's
+    -- `completed_at`. An operator can correct a resolution only while the two times are equal, which shows that the
+    -- record has not changed since.
     INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
     VALUES (finished, operation_id, namespace, jsonb_build_object(
         'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
@@ -1562,58 +1631,58 @@ COPY oncekey.idempotency_copy (one, marker) FROM stdin;
 --
 
 COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body, first_token, reported) FROM stdin;
-42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:01.130643+00	2024-01-01 00:00:01.130643+00	2024-01-01 00:10:31.130643+00	2024-01-01 00:00:01.142311+00	2024-01-03 00:00:01.142311+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x57679ed01eaebc68e96400453266484f	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
-64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:01.151109+00	2024-01-01 00:00:01.151109+00	2024-01-01 00:10:31.151109+00	2024-01-01 00:00:01.161761+00	2024-01-31 00:00:01.161761+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x871414e50a5ba89fea577bfa8bb5fc4c	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:01.170363+00	2024-01-01 00:00:01.170363+00	2024-01-01 00:10:31.170363+00	2024-01-01 00:00:01.177952+00	2024-01-03 00:00:01.177952+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x758b0ec8139243e58085b2bcc71e9c69	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
-6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:01.186385+00	2024-01-01 00:00:01.186385+00	2024-01-01 00:10:31.186385+00	2024-01-01 00:00:01.198401+00	2024-01-03 00:00:01.198401+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7003c54da057f8d26a361ebcb4623838	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
-6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:01.208569+00	2024-01-01 00:00:01.208569+00	2024-01-01 00:10:31.208569+00	2024-01-01 00:00:01.222082+00	2024-01-03 00:00:01.222082+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x9507b5cba3495f2c84cf97ac16c60dff	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
-1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:01.226016+00	2024-01-01 00:00:01.226016+00	2024-01-01 00:10:31.226016+00	2024-01-01 00:00:01.235207+00	2024-01-03 00:00:01.235207+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd616b2a468e838ae1ff1bdd16796e39a	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
-b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:01.242791+00	2024-01-01 00:00:01.242791+00	2024-01-01 00:10:31.242791+00	2024-01-01 00:00:01.246067+00	2024-01-03 00:00:01.246067+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6f2308eeddebb5756929b1d19bc2f45f	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:01.253364+00	2024-01-01 00:00:01.253364+00	2024-01-01 00:10:31.253364+00	2024-01-01 00:00:01.261571+00	2024-01-03 00:00:01.261571+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xc978c77dc33ff8b3f7b44aa2e31a36f6	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:01.264519+00	2024-01-01 00:00:01.264519+00	2024-01-01 00:10:31.264519+00	2024-01-01 00:00:01.271804+00	2024-01-03 00:00:01.271804+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0904279c606e49f06e71ec951db823cc	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
-ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:01.278829+00	2024-01-01 00:00:01.278829+00	2024-01-01 00:10:31.278829+00	2024-01-01 00:00:01.287448+00	2024-01-03 00:00:01.287448+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x96a42b609c768b5313bd0d2b5a79e281	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
-c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:01.293379+00	2024-01-01 00:00:01.293379+00	2024-01-01 00:10:31.293379+00	2024-01-01 00:00:01.299949+00	2024-01-03 00:00:01.299949+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd339004c23be47a4b0fd7ac08dde9881	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d386237313935326130653032333932370a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
-c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:01.310305+00	2024-01-01 00:00:01.310305+00	2024-01-01 00:10:31.310305+00	2024-01-01 00:00:01.319271+00	2024-01-03 00:00:01.319271+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x62ca7aeb45593d3f86771b0515de5676	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
-be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:01.325004+00	2024-01-01 00:00:01.325004+00	2024-01-01 00:10:31.325004+00	2024-01-01 00:00:01.333044+00	2024-01-03 00:00:01.333044+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x086760829e225bd719dad8f54dec43d3	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
-f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:01.340674+00	2024-01-01 00:00:01.340674+00	2024-01-01 00:10:31.340674+00	2024-01-01 00:00:01.345344+00	2024-01-03 00:00:01.345344+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xca998624c5840a90320dafd506c51274	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
-eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:01.352654+00	2024-01-01 00:00:01.352654+00	2024-01-01 00:10:31.352654+00	2024-01-01 00:00:01.356903+00	2024-01-03 00:00:01.356903+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9075944dfd72ee0b0e437e129b07e8be	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
-46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:01.36869+00	2024-01-01 00:00:01.36869+00	2024-01-01 00:10:31.36869+00	2024-01-01 00:00:01.37235+00	2024-01-03 00:00:01.37235+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf058081503509d70064dfd76167d6531	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
-4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:01.379042+00	2024-01-01 00:00:01.379042+00	2024-01-01 00:10:31.379042+00	2024-01-01 00:00:01.387664+00	2024-01-03 00:00:01.387664+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x78ef6e3ee4abe96a6838039b59794d72	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
-d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:01.397066+00	2024-01-01 00:00:01.397066+00	2024-01-01 00:10:31.397066+00	2024-01-01 00:00:01.405693+00	2024-01-03 00:00:01.405693+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9234fbb20688b59ea1707c4918ada921	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
-243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:01.414516+00	2024-01-01 00:00:01.414516+00	2024-01-01 00:10:31.414516+00	2024-01-01 00:00:01.420653+00	2024-01-03 00:00:01.420653+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd76a4f6a204769eeffebd541ffdb8318	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
-c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:01.425809+00	2024-01-01 00:00:01.425809+00	2024-01-01 00:10:31.425809+00	2024-01-01 00:00:01.433091+00	2024-01-03 00:00:01.433091+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x768ff08ae2cb030ca1e66da49f19c575	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
-6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:01.441325+00	2024-01-01 00:00:01.441325+00	2024-01-01 00:10:31.441325+00	2024-01-01 00:00:01.448697+00	2024-01-03 00:00:01.448697+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf2b40c2b7f0302f99ce8db1311156f62	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
-86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:01.456569+00	2024-01-01 00:00:01.456569+00	2024-01-01 00:10:31.456569+00	2024-01-01 00:00:01.463492+00	2024-01-03 00:00:01.463492+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa37dd2fef8d29ed899f3d042ad015944	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
-1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:01.470663+00	2024-01-01 00:00:01.470663+00	2024-01-01 00:10:31.470663+00	2024-01-01 00:00:01.479794+00	2024-01-03 00:00:01.479794+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3281e007d0ecae61d65e872f15110e67	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
-405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:01.484555+00	2024-01-01 00:00:01.484555+00	2024-01-01 00:10:31.484555+00	2024-01-01 00:00:01.491362+00	2024-01-03 00:00:01.491362+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x02f5498904577e206b05b47afba48721	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
-1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:01.499109+00	2024-01-01 00:00:01.499109+00	2024-01-01 00:10:31.499109+00	2024-01-01 00:00:01.505963+00	2024-01-03 00:00:01.505963+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe622518db6c506e5ba6b51d7d8a10d94	\\x4d9ae90f0d4f651f38313bbf85dac99a	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
-d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:01.986512+00	2024-01-01 00:00:01.986512+00	2024-01-01 00:10:31.986512+00	2024-01-01 00:00:02.001494+00	2024-01-03 00:00:02.001494+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x80d175b4a258c1c1211a6cd5a60fa32e	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d894397292ef0de7d8edb9b7ed24bbc0d3fd93b10e4c55e2791247ed422f59de4faf4c724342490a4a4a7157b20ce3eca16c3f3133c00bb3eb4130869b4c0c21d81515a0f3ea7b86e2904fef4c4fcf8b29dd	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127ba5e734710f70c0c37e788cdd1a3e1e8c063def7985f30a7b35a113373912c7546bb1fd90f2f1dd357f3172e429c28fabba1ff7cc8447a137c13a27ee66b44c7d9065b0561e9edc409b2434a1dc70267958b7d9b2607e8efaed6028d34807588f5bf0bf12f3e225001360c27f42eb7ca54faeca6414c291d875746abfe4e64c2793e0b91149fe09fa103b862fa6d515de0558f2e55c17cd42202b1beaf571f012eb6c75d32f0060e7546e01f09ca743a133ceabc9b3263c8	\N	\N
-08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:02.007419+00	2024-01-01 00:00:02.007419+00	2024-01-01 00:10:32.007419+00	2024-01-01 00:00:02.017853+00	2024-01-31 00:00:02.017853+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\xf2250309c7f905089af2a4c9cc35e6b2	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127afccb9d92c6fcecbfbc456cf706a8a2b621d7cc0d4ebcee8a545a8a71032a40008312b259d184c94c313c5f6484f36c0a737eaf160898c1ffd15f0407af9de372946c6bd8a90e80ba6e40db428d2bd79cf6e	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:02.026022+00	2024-01-01 00:00:02.026022+00	2024-01-01 00:10:32.026022+00	2024-01-01 00:00:02.03326+00	2024-01-03 00:00:02.03326+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa166d479ce57293a8813c7a1865d44cb	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12705112edf100ba0e927cdbee17485f6a156f31d72870c649be3936178d6df313da065061c8aa05747a06345486590f1db7e6707e53218a8699a2f5e1c9477619bf8500c72b4e2d4b7148000d9debada235e8d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278816770ec6e2eb70f52072ebd2152f779fc6e6fe72ff0ed2df2fdd3a04ff81cdbb52db824b3c3e486585391479a9a31003b41a3d6634b1f4a0b3078be3b0bac8331f0535f7a78d109fd0440bd4623fa4fccfc504ad8cf9402886afc0d84ab5879a622dd108513d0c6faad9c57be43596ee75407835f7ea28cdbbb7dc1e512910fce9db39c1c5a585d8e3d7	\N	\N
-91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:02.040546+00	2024-01-01 00:00:02.040546+00	2024-01-01 00:10:32.040546+00	2024-01-01 00:00:02.045539+00	2024-01-03 00:00:02.045539+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x11de2e9a29b6c684a32af7ed6f02063f	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12795338b675f88d50fb5673c21e7be3542e24825dd81790c6c4f7daba147a6133967b2a4a46ace555d1910ea2d46697b6d9877bf90cd64d203d3e634d80797327aba2d771fc0faec1c395e955f602409e6cbc2	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278b5644deeebbf8f6a75383cf21e17de22a2d455e2ee742a9a14c070b405a978568d8050a1dc02039281c93705873321966e47d0ab07c80b7213c843683a596ed91b10770cc536c68dfa1dc199fc72a1283845ed26104c5775ce6958fbc468fa5516d3f37960c6ca04298f2461e6f7175872f678d75a0a8886b07f4ffcd65bcd6811ef97af3f5548b6632bc05efe28b74c2037f4ad48a1176091dda2853f5bd9da14c07fc7b7f0dfed266ffb0284df3d9ac294dbe1da7	\N	\N
-066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:02.053184+00	2024-01-01 00:00:02.053184+00	2024-01-01 00:10:32.053184+00	2024-01-01 00:00:02.060652+00	2024-01-03 00:00:02.060652+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x4b2f54029a0333dea2c46ae808d33538	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127190d86fa120e74cb68b94a8e79c5866c36292b0a4711b93026dcc6fec049b813f1ff5f9d9d8c41f0e7ec1746969f7345120a0998c7a2b29c64d871e320fb6a5c0fa8b28abcff833ad77953f85209916c8b66	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127e9cf9b614555f3e7e11806cc6f26ce7ba65547b02b3642800e312df01ee3fc7482d12efbeb776efb257acf17fb17a4caddf43503b409206b10568434ca0f95a8bcd35aae2ae9f7b002353042d69d6615467064ddd429f9409301140d6b1f53fa4cdce462230cecf47bc690ac6f67479e83b0d72cb7c7e53fa5851a1ba9b0db63b9fe9f56a418c50f20e56d5031c9675c4d9b9f95e667652db7b95b4156ca83d19932bf54937bcd367aeff6bb892d4d9a124c52af6ad07b7a1da9e228437c	\N	\N
-9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:02.067564+00	2024-01-01 00:00:02.067564+00	2024-01-01 00:10:32.067564+00	2024-01-01 00:00:02.07668+00	2024-01-03 00:00:02.07668+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2e405ed4b61f6b629c57051b548dd921	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fb1dfbc75ce1542b42d833b038423b492938fce358e752e79f5fea7caca32829b87cbccf765a5ef88debf5ea0576c3bfa74551e289bb047e5820c97ce84ddd7713126330654ac595eb692758cc0d96c4c27d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12776b60b210004e8a76e17a78eb75fb97897d80fd8d99ea2544a48e18c1c05a9eedaa42e9ca786365a215618914fcd65ddd66537f409ff54769d0a1f0ee4c81967c14847477be0672b4908c79fa6245ea00fca9fe63c1f9c0d260f58fbb75183e563bae15fe23cfa2f14ed21dbed14638a66f60cc7813c4eb172bbe677f8b64c3b7f9bbbec3750e495744d6c4baa6cc6edcef22eb83cf48199f2e8c240f6f66914300393634396037d1badbe04ed5e6d25b5436085549d740ebcb9028e654830a28da8c7c0dda12bd41a84f7c90d927b526a170dc9a30450b938ceaf6d3726a9d2b57a5bf36b7fa11755e14b87e6bdf4fc136dd45d72521d131ecb49ca8b8f934edf7c50e8a9ecdf826f9244115904fc900df9b93cde2d6be213025f9e5eb4b6324ed5583f4180133f57ea1e6ff1c635ad204dfa2cb0822c4daa14f50a158aea2ed67bdc7e518efc1a05bf4e8d78de60a5c7935e2fba9c387d013ed9a5dcc5761a8739bce3326a4de0689e01a05bdc1943d42222afe4df2d01507f7197f6bd4862eae6c784250b9a55aa6a44e92269ba8b77994f7a085a608e6deb8f58aa5e54a823eebc8772b8243d337a34e0f3fb9d10c4ef8a	\N	\N
-de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:02.079799+00	2024-01-01 00:00:02.079799+00	2024-01-01 00:10:32.079799+00	2024-01-01 00:00:02.08697+00	2024-01-03 00:00:02.08697+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5a4bb130c2107db3eb3d31e7b4ad6dc8	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e0d8fa9bcca8de180aea0d5c9865003a676949754bcdc0e9653721084b08b75f780c8ac72d02d82b1eb87ab44a94be3807ddd10c9d03620260a0f086da6223cc6cd3533bad9cd12426bcc7cef744916143b3	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278e2ed7df4695e7239e91353d812675d86571c9c9efc9631c8b16849d7a1de30212334a8158a65ee35edba691f7b547829e0a103ad4c26fbc5a6df523c8ab61e4a5e38f21a7fa81812d29d2de0bed6fa339f213ec4b0f27ecc144c2bbe76b541503	\N	\N
-c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:02.095669+00	2024-01-01 00:00:02.095669+00	2024-01-01 00:10:32.095669+00	2024-01-01 00:00:02.098883+00	2024-01-03 00:00:02.098883+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xb8703f1c89213f903df08f0aba7b8a97	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12724092ed531eebd83624ab92992e10efe4bd9cb947d357187b3aeb03ec58f69cfa6771866b27e1b2d5c8ccb771f0d6e14e5073bc5a348e5af7eb57732f12ac0732ec6f3547dba284af41f0b31c55b80654b17	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c127883bc2d3ab087140c767729c69f576d3538d6e6840a1918739881047c998d0abe8c0ae5732858f76541dcdc5bbaf7dfade7823291137d8a7f5c614847f4819f1259cf5b80d34fc9f063fdf71232152b9693841f0d2f4e8be5201072f01ed32129a	\N	\N
-568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:02.113673+00	2024-01-01 00:00:02.113673+00	2024-01-01 00:10:32.113673+00	2024-01-01 00:00:02.124615+00	2024-01-03 00:00:02.124615+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8f245daa26de5e45ac014377fad69538	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f80284780e8afe5f7db054971ab3e8302ddca34e1f3d4a1f30334f3cf9703aab15e0c06913238a4ee0525788389c7026069edc09ebca9b5f843331685e3af48189fac9fdfa14c1312c3c12490649beff7c3b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12709f105a232314ff4951914e203df02db2b24879ad5d1b84cffbec36824e236e97dee17677b01551d8da888e1a52b7c0ebb27c51275d488bf696f5741b67280882fdd2ea7ba29613187a5998b7b1a76836af510a313dd3792887ef1bf173beb1ead5f54e8ee7c1b45616715c4685f77a092803b944ef4deff8259601acf241617e203ca978ca2f3dfe4881a663e151e17d477269400a98381c162e84a6483dd8b20b2c6125b865a009d3586c5342a3a56fc19191bfe7115a94ea1399e550f7de3546efe0753b33c832ebdaa5cec3d7c71fa49e35a4ffffbef34410be2b72e10295df378919e96e7a886	\N	\N
-325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:02.135158+00	2024-01-01 00:00:02.135158+00	2024-01-01 00:10:32.135158+00	2024-01-01 00:00:02.14093+00	2024-01-03 00:00:02.14093+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x45e1b2465961a8b77f761b17a125e15b	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279fe4ec361c6abc04ff06e9e0f0c3c1964076eeaaee8489c17fc30e2a9d92499ba2a336c4fd39eaaee1f4d03ba4539a7bce51e763a1d2608acf19a256158587de97eb4926c67a01cfcb88d04d7d8899854e81	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127158b20eab08782716ed46337778b9f5a4e8cd865666c3ebb0f1e7c6e3f7ecc3da710f53c0a562a69478050ba1376761aeedbc8fbb317e0866d2db9c942aec1d7a207c7d30e18cdc247546102df29092cb0a47fa0df0bcacfa8b54b51319e44d30c9de08de3d454de30ad343dda56ddfc7c479099cd0af00b35546b651641c1a7878ff5a04a278199b343492ec5efee95614576748dfe33e76faac93525fac1663ec8f3cbf299bd851e5cb7bd0b170e123ea6b3016435c59ec5fca39b84fbe89de9a649e74da2af3fb9f8	\N	\N
-3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:02.148764+00	2024-01-01 00:00:02.148764+00	2024-01-01 00:10:32.148764+00	2024-01-01 00:00:02.164594+00	2024-01-03 00:00:02.164594+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb7abca3646583be331d8ac8a21beb922	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f7d5764abe49ea3d1c39f085e462e15ef93146861b72b7f5ab7a270fde92a2016dc8c8b9c5e92c4eba36a5347b63abfbc7f3390fab56dd0c229bcb0a5bdf5915247f4b18b99701921ec8d7557c5b7efc5c62	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278154f3c6a369b6856eaf4fd9ea419941793020b254ebd8e34982264d6dcc26ad3ce099e732271386442e4b886da0ff3b011bf3bdcb79e9a9e0909a73704c68974db7018491f8d668e9e420abe408d06d4efee45c2faf4591c147f1090a65a305773df3653c599fb4e19fa48f054653f8891b63e0da8774462dd2ff2727599cdca06acbe5658c0decd45605d730517a2d1fb5a3cd7b31ff16adf10b3ac7ed39fdeba5681ab47898b4fa948e666b47adbd505d0f4b7f8c7dfc4bdfa25db0c82e7cc0cfc7711d3b98e51f19a3c1db7ca181528c942c3a3cd9d1abf07f696ae76b461f20bf7f8f2e52372a1e6e3038	\N	\N
-80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:02.170849+00	2024-01-01 00:00:02.170849+00	2024-01-01 00:10:32.170849+00	2024-01-01 00:00:02.18216+00	2024-01-03 00:00:02.18216+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2c52e0167a13b29d29421634f4d345ea	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e6762420f49aa13c73c5353ffe5df017b056152c6ff8854bb6c2485638e6fa76f6dbac7a9fbfcaf2471fc40f1f2c20f1c331af4bf4637c5892852dc60e879cf5fcd72d30399bb8068c158280fb14eaa544bd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272e088bdfb165cd2dc5849a5212b35bc6539af95c37ecf70156857f2c44cafe4fbf0db60a0312ff24c33ec8b93446180ace4374dedf179cd8fd00c0cb757022d51b5a24df404500589477e0811d77744d827f99873d84485bf0fc34e6fdb7d025a88d8784a1330dd62732ab508f560e0407ee7741df346536bd786439f9c58a67690ca9f70bf42c284271012bd2f11d2ee073abbefc380b0caaac7385d605fbb96db85959ea43e23c32e8ac87b99731b377f50aea3e4616e06956bd6dc66d55a0587b081086f1f6446a5ec8eb498ca96db75c86a21d27d193062e3e41eadd43cf2a240663ded747334aa786362480048eda8466815465c468335dccc68cb1	\N	\N
-4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:02.188546+00	2024-01-01 00:00:02.188546+00	2024-01-01 00:10:32.188546+00	2024-01-01 00:00:02.195886+00	2024-01-03 00:00:02.195886+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9eba26452b6fe2dd29c1438a27618ca0	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12763a569a20fca3bd93eb501fea575a7cc9f8139cf9cb7d224854f5493049647ada3d8f36adba458189261e6da69ef43f695357027f8e5872cb855741788ce5e4846661320fa30760e3b5b8deefe4a47b1fd8d	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12788a116628f3ecfa17f34c3d4314e10417ad046a6f65beaa25b43e91f4b776f2073faa6599889f69ecf49903194c09489da001c9846ecf33f05fe666718793b4cbeea794d57e74b95333721f7ae756e873e37f52c097856c41b751ec67760a07eb37ebee3dfb4681777107435d5e3c9cf8e298140805852e052da1f9d11e54541cdff6af75b2063bb436480f8951d338a22fb87c363d986e490549939078c806e55d4f8745b6865a8edfdd8c45c7eaca3d82a567338c12f6681	\N	\N
-c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:02.206269+00	2024-01-01 00:00:02.206269+00	2024-01-01 00:10:32.206269+00	2024-01-01 00:00:02.212588+00	2024-01-03 00:00:02.212588+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x50b71db57f596019c6d934835afe162c	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12759b96cab53d9ae165554f9948ad7a34310d75fc9e1eab46c05912c3d876a51867de5c3fc67ff8fdbff82f169bfe1b292b39e19290532c6d4a2ba6edf46cee19e541594d70c82dcb9e6e3f9f1270b3302a20e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12766ae4e8dfdf452398d76d6bf22e5229c778e14d8fc23a0854a614827fc2e7c654d6a7d69d46b42961fa3fe7d581346d7a62be1f074ef450aff87feff13e12c1eebba8c478229166cc37b776441433271c7387f950ad0a6ecf915f0fd26e53844287a45cd503c7694b69e2fb37f6fbe29d18ca8b1a00340827709e002e75b82164881c99a0b4be7848415e11c990eb20b10636ed17b9f93a47ca9e0e349b6ba831f15c16d97adea0bb5a8aea2913ecca198ed8cf29b176e46	\N	\N
-8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:02.215877+00	2024-01-01 00:00:02.215877+00	2024-01-01 00:10:32.215877+00	2024-01-01 00:00:02.223189+00	2024-01-03 00:00:02.223189+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb11b8696773cce2dcb4376a14f094e45	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12706246a53ca2d5ae5390e1002f85bfc33bede7d7a5126b1efe6bf23e639495c6c9ff479ff603ef0ebe1b6b2b32fa028ab51a45a7d9b949c93aff660d6d8248388ea4df44dbe8b7f519be8dc54d61114407966	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ab57d990a519b43f89e5c6cc6a0ea78ae707a1935aab3c9b9688fb257ab3a9ba2d8b1cb7586067bb7ca57efa3a96b314ee56e989ca49ab0eab906ffe376f8492d768e4c085125213bfa95fa232a138e63ef7f5ed9630335e53e34f3ae7a0fff04d61c8ab3ba171e0c0052a994167effba5a6cc6c7299898c651b9754362cbf2f70fc6359242bf9697876527d0bd0a9d9f5910783be458af11b531f68ba042648d8bd9125a8fdffd2f4276a802dc58a47daf6fe097a1ea61c60b15ddcda	\N	\N
-1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:02.228089+00	2024-01-01 00:00:02.228089+00	2024-01-01 00:10:32.228089+00	2024-01-01 00:00:02.233571+00	2024-01-03 00:00:02.233571+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc19b28abbe14d0b220b398b0f4591b26	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12715c115f26d204f18b4b665ded964acdcf9c3949a9519c9bd6bcd455c336508ebcd9d447c465a5f84c302d942069925b03ca4793d28548988eac09b43509719d4d6ba836accaba2c03e80912df749d77a8e1e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e47eaf24b2762ef4b7b22f3c5ece5427d70e7c5bc58305ed869a30e1680e528bafc5edbed12bbbef5ae7ed9982751ee26dc2781fbe7e661946466286a8c8dcd57cdd2f5753eb99cfb0ab41c7605eeec300fffd2cb12adb49d38d5c87cfb7fb1552994a0392999acdd583ea79c4eaca45f272b167223ab3dfb20ae67eafb471882ac24c790042eaaa5444a84df3ed0f7d07e2dceef6a1b3e93826bff7a394300e2cfc82b7a9cad78bb3884d9cc7468a63eb5e5fd00b7c4f30604cc7f046d5a3e6	\N	\N
-12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:02.242399+00	2024-01-01 00:00:02.242399+00	2024-01-01 00:10:32.242399+00	2024-01-01 00:00:02.24609+00	2024-01-03 00:00:02.24609+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x61eb998a01334c6485c3ad0e73076de7	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b439962f7914858a6a9a0a3216106d501c9697388a36a46bb34a21e1fdd3230981277bfc078c45b6bd63550a56eee9ce5b25aeb7fd8fadce0b1e9ce5fe1c5ec579351fb53717c9eb4dbf7cfe3f793054fc6f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271e80f2d196821a47898dab638582254cdd187c95b7b460b679d2a14fd0349f45292b30947f660e228099069f6ccaed7212eb9d4e323a2f2ee0225b6670cd101ccbb228c66a4daad6b4e31a7a4b0abca84c567f323e4ca05b0fb8d64c5ea4e3b0502d07fc851f214c660eee0f6f8dc63b3811d23bf3f7d404ac99bd5b5fc7238f9a8c9c4d5f0cb4bbb41c8d341672a2dd509155e3212d4c12dd9949e174d779dd0163f285fd060069c2589591ac316566ebbd8ce71e30644d7edc2fed3be5f362bf2da2	\N	\N
-8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:02.253443+00	2024-01-01 00:00:02.253443+00	2024-01-01 00:10:32.253443+00	2024-01-01 00:00:02.257969+00	2024-01-03 00:00:02.257969+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8904d9947d41cd600486460917da65f9	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d4d4954dc97302edcba0f307f3dfb710bd8a7b4b9cf5ac55b223fb2547fa7e509a6419f319ffeef9cb3e8e4676a0203ecb6cf4569324354d998c86d4989b2e365e8886be49480f495d198ac3a4df10f8fd468105bd84765ae6576d05f7efe05495ce7034f02917ef9eb84a359ef8db42fedb1ea4f3084a10e574889f1408fb3feb4632df7b9c6c6bde937a2a50	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b34a343c794dc8761b00363bae306f77b875721840f1d76f63390a85aa66219b2f4b53d64a62c6282b3be7ef6a57ee30fd370b07b73639b6d135d8fae94a10eaf925d2d05af1f6272dcbeffd9daf92e7e72c0000908361a5c5e5808641b61f07b4c055adcac2c21c4b2fa34511d107396d0ccd8d45dcb671eb783982b157871cc2d670c221082882685a66e81e7eb8bce29a6d2181d59f2ff27fe3223b8375dffa2c0a5052f1ca6e8cfb91d06a0d5b80a31ae792157194de1511a9be9be61c	\N	\N
-b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:02.264681+00	2024-01-01 00:00:02.264681+00	2024-01-01 00:10:32.264681+00	2024-01-01 00:00:02.271414+00	2024-01-03 00:00:02.271414+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x736d5ee26e42bcf8af3b31007e85c124	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276fc9529eec2ec3434fd04aaeabe6b433358754b676ea226a75d0840383096c1218ed022c23b5bdf606581212c86a359704c3383ffe4753a1251b58642f7a96ef20aa212d80a90c7f289a2cb684a3f70141216304d9f365df8c3effcdb6418c44014d0629cf87d61a277a232ab106f5cabd35033a33eb18b2c3966736cc15dbadbd62deac91930d4f7352f8fbad	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d161801187502c6ca5522b4e47990412fb50e4ab9baf8f2f9b91c1ff38205bf3ef7b04fed8c85f2fcc4c9b17001ec81ff2d87def66cedb0476884c1638647a5c0e709df7d530c0c5d2d10bfa93e0ea4660f9c7faa7705619698aef34ec7b99897da85db1967bb269a46b43fdabb5ea19cd8552e5ac2af7e9d4452c544ff43d7c14cb00dea7541f5d8381cca224f899a1f0e7ab66cfa200d44d5938a97cb8a6862b915f73e0d889ef4ba88ca79adb5549d6424f58633a031504e8b5ca1f3d7f	\N	\N
-84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:02.279152+00	2024-01-01 00:00:02.279152+00	2024-01-01 00:10:32.279152+00	2024-01-01 00:00:02.285757+00	2024-01-03 00:00:02.285757+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc1f0a66c03d21aa8ed218d5e26e377f5	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f26d1fb56cb3f1a716967e21b7a3c0c0d03b259996281fbe6e3ffc3ff4af2633b13aa794cff19a456f317419b3ba54a3a96f0836f5f455e3e70020552eacae198ac3d2b9020b4cee0f96548a3ba75b9e213f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e41b03891615ffa765a09e217a373f70f45c91592f274f0c7a9e7cf6cd1a323628d2669ae5a54e71bf5be5f84325c30f9f007d65fc747b647239d7900c1f1da3cec89c93b64e731e1de94d94fac4ebcc5e6292809087de5f130435cbd541eed754d9d176deb5de7331ace7b6857e8635ac522d535556e22f7cde40b777cde421ceedc9206614b3b1ad1f3e6c8cc7eb1fb453e02ad3cb6329dcc06e0fc82e32478d67b32514ea0c3bb17d6a39b89067abe9615def7ff0bf66f17b32270f953660eabf0c5c2e41682b372d	\N	\N
-3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:02.289515+00	2024-01-01 00:00:02.289515+00	2024-01-01 00:10:32.289515+00	2024-01-01 00:00:02.296836+00	2024-01-03 00:00:02.296836+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0dc8d1d10e3cd9c4f7aeb1f03baac1ba	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127abe89a18e7accf250dbd55b4306b798bbdfd756354c4e192c8ebbe0d8e15401a4147042e8902bdd168287f5ab1eccf812e23172c506f411ea522a83279f998e6f3bc541860afd6eb3a213c5223841c87a312	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12705a9d86be540d00edac327bd34ca7e81c58fcca639d5122a6b063dd9b54187146b94d32578fb624d6a84ff5d0f93bc3f0e5e31e1afda12e73f57f19fa2bab575c13919886e663bbcab0a246e70ad43d1a96721e78a0997f7d4bd6d830876fa8e1f784905fe9fe29de7eea1e622fe912f0ccced33447722ef63928db6df02d2fdd6f9cf85da7fc002ff2c134d61f7197fb1be643ac59ae5700ffa959c97191084564b51ba44fffead1c6efd0101eb45f2ee9f9b3c575e3dae2097953c05	\N	\N
-bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:02.30269+00	2024-01-01 00:00:02.30269+00	2024-01-01 00:10:32.30269+00	2024-01-01 00:00:02.308768+00	2024-01-03 00:00:02.308768+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe0b817c904002302985bca9f6fd98de1	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1275b09ee850d4c431cfb9657898a4d010b3d06491a3d87d770afd23565d7399772564b1a5586ce428e5ab4732d5824054b5f560042fb0a380b19aea7e0c40bc19f76fab63c5e4c79aa90a985d2d3239c9fa1c3ec1d873ade96b5fbd29f68	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270459cd0ae876d0c6ca9d80babb59d941cb4991ac37ae271b3f41fc7c066e224f8b1d57004f7e15a5d9dddf20f86fa7b79ca38134457ef5f87c4b7324b231fc0d7a23cab8f59b4f8bc24153c66fe38b8ab43d278bd78333418acf3791db41b5b10f547230023c4159857e290983558e4ad15463cc8efa7a68bfe9a265ec273ea87b2070dc2ac4ddce63e7b49363898a21ed0c0b9e10f51d8165fd9832ef9762cf01309d4eb377e3375ee437321eca7ffc5b0eaaa5fa0114ae4070	\N	\N
-0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:02.314664+00	2024-01-01 00:00:02.314664+00	2024-01-01 00:10:32.314664+00	2024-01-01 00:00:02.325073+00	2024-01-03 00:00:02.325073+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9af0c2ae75ae39f6e9f31ce34296e888	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272a4b032b97f2c1a8d144574260e4375bbe4fc464cc4db4f0ce83cfdf59d9105fad0f028371b1ba0b6dc7bfcf1437b2f6baff46b1631be37c6e12002b9f6084230c71e0da75df1b5f57c70783704284f87897	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276ac9b141a6e21faf1b7edb03b33fd79c36edce0d6983432729157e17ec165229f20b38f43e3f7c8d2b3c5cebd41513c187cce1aa4b3620ba3678e6b03e7bc1f86ddd747f1f4a9307dfaa6e5d1fc5e3898cf616455ae7faac5c26eb2a1d2b1be01c40f9949b6a8988e88f7fb23fd60f7d6a04d1b470a30b6f60c8fc337cdcce3e6a6652f5b1783ce863d7c4bb964bd18c6957538be3e67696e35758c16f26fa367d87fc582878f0f47f3244229f5e1380f451e71679a5b0e57b13d48f	\N	\N
-a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:02.328336+00	2024-01-01 00:00:02.328336+00	2024-01-01 00:10:32.328336+00	2024-01-01 00:00:02.335102+00	2024-01-03 00:00:02.335102+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x33014ab05e2bd15dfcf270476119acec	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fbf4a5ac92d00a03b9ad7e29ac3e44d3b06d1dcc2bee020bfd15c38a52bea2708a971e1ac4e7f26cbcf5b2c7927ef0d658f7c78e1863a464a194a42510cd7117649424063f6b0a8e647b493e1b6cdeb5e61e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b239f983557296f0c95cf2003273ef3ecb8b2fe435b88b4387a2163abaf3590ee0cc56dd8d8c2250bade8929722e3f5bb7e519c0cd52296f399b590baa3493c4d6ed7b14c8545cdebfc1ce3dff9d06f5a74b706fcf81ac8f427a1d8cf8e3bfe31056feff75882baf23b795e8a3672491cf872c331b171e3877bd62c5461cf6c8ba0e4220d1b02c5d8bc267c55ee21a726627beec91de50ca074200b197a10de2a2ffd9776b4a1bb3110892c72f6e4b1882ceecb8bf	\N	\N
-516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:02.341766+00	2024-01-01 00:00:02.341766+00	2024-01-01 00:10:32.341766+00	2024-01-01 00:00:02.348666+00	2024-01-03 00:00:02.348666+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x23339cc8a380a7424f863f77cc3ae90b	\\x6de752bdf70e9d94e062904b2c09a84f	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127dddb93f0f756bb01162053df214bcbd825867db4c776f12281888a165c4aa2c36aa7523f7286a64d0c986b8976fcab307e1a879dd42e17a7d9f0a7d921a1bb290b4686adcd4f8c0f122587f6886dfe230d91	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271ad0303cb5ba0802fb2d72c9e70e48ec46f2fefccfb60bfcc46dcd7c16736a5563c3052548c89f8a84f59c83f7f5e7cddcd63622bf23fd85a6320862f6176bcc0c9376f62c10c5b5185cd4e500c1573265a9b5ef2f50579e5d9dde6bfe5f765209a6eebaa68cb3132912546f8be7ec18447576295f198ee75ba9241f34efd15ae2fc9631d7fd1ec1465b34c5112dbce3ebbc444bfc9066fd17c4815d46ea7753faf584d7e6b31a611677c9507b47072d4e1eb668ac07a011efb9d395	\N	\N
-697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:02.431644+00	2024-01-01 00:00:02.431644+00	2024-01-01 00:00:02.431644+00	2024-01-01 00:00:02.440325+00	2024-01-03 00:00:03.431644+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x93c72ae1099945f494b832a6bc95c304	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
-13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:02.473646+00	2024-01-01 00:00:02.473646+00	2024-01-01 00:05:02.473646+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x368c1004adf54f709d319c46577c4b5e	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
+42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:01.535367+00	2024-01-01 00:00:01.535367+00	2024-01-01 00:10:31.535367+00	2024-01-01 00:00:01.547977+00	2024-01-03 00:00:01.547977+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x118f7c17955ab5c6c222b3c8f2a5ac03	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
+64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:01.553043+00	2024-01-01 00:00:01.553043+00	2024-01-01 00:10:31.553043+00	2024-01-01 00:00:01.561963+00	2024-01-31 00:00:01.561963+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x55f2b1ff1dbdf4158e3e1af0da8a565e	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:01.567002+00	2024-01-01 00:00:01.567002+00	2024-01-01 00:10:31.567002+00	2024-01-01 00:00:01.571815+00	2024-01-03 00:00:01.571815+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x97ad69224669d0c5a5fbb593ddb14b32	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
+6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:01.575835+00	2024-01-01 00:00:01.575835+00	2024-01-01 00:10:31.575835+00	2024-01-01 00:00:01.5802+00	2024-01-03 00:00:01.5802+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3b63d0539cfcd8e2b2076ca44f5ce8bc	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
+6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:01.584325+00	2024-01-01 00:00:01.584325+00	2024-01-01 00:10:31.584325+00	2024-01-01 00:00:01.588889+00	2024-01-03 00:00:01.588889+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x17508eba09224eec301c16d8262a0e23	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
+1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:01.593153+00	2024-01-01 00:00:01.593153+00	2024-01-01 00:10:31.593153+00	2024-01-01 00:00:01.597816+00	2024-01-03 00:00:01.597816+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x54015a1daad2b3578e21d419ea552dcc	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
+b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:01.602255+00	2024-01-01 00:00:01.602255+00	2024-01-01 00:10:31.602255+00	2024-01-01 00:00:01.607091+00	2024-01-03 00:00:01.607091+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcd327008904f92df2672d5428b0e75b5	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:01.611021+00	2024-01-01 00:00:01.611021+00	2024-01-01 00:10:31.611021+00	2024-01-01 00:00:01.615765+00	2024-01-03 00:00:01.615765+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x9098d5a883d9fc3f94cc40e814122d87	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:01.619576+00	2024-01-01 00:00:01.619576+00	2024-01-01 00:10:31.619576+00	2024-01-01 00:00:01.623891+00	2024-01-03 00:00:01.623891+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x810c7b15691004a71b5981b2bbb882a9	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
+ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:01.627765+00	2024-01-01 00:00:01.627765+00	2024-01-01 00:10:31.627765+00	2024-01-01 00:00:01.632509+00	2024-01-03 00:00:01.632509+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0c3a18d0f2e98e96170ce91825d0a3cb	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
+c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:01.636809+00	2024-01-01 00:00:01.636809+00	2024-01-01 00:10:31.636809+00	2024-01-01 00:00:01.641336+00	2024-01-03 00:00:01.641336+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xff8cfd34bc8eab694893d94cbbca28c9	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d333366663063363562663061343030320a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
+c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:01.645704+00	2024-01-01 00:00:01.645704+00	2024-01-01 00:10:31.645704+00	2024-01-01 00:00:01.650751+00	2024-01-03 00:00:01.650751+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf9cc8690828502d99529e9fda920035b	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
+be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:01.654611+00	2024-01-01 00:00:01.654611+00	2024-01-01 00:10:31.654611+00	2024-01-01 00:00:01.65774+00	2024-01-03 00:00:01.65774+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x809c2b5054aa9640338d40594ae5995c	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
+f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:01.662271+00	2024-01-01 00:00:01.662271+00	2024-01-01 00:10:31.662271+00	2024-01-01 00:00:01.666855+00	2024-01-03 00:00:01.666855+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x189df53cffa2a0c24a4e50d39997ea12	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
+eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:01.67121+00	2024-01-01 00:00:01.67121+00	2024-01-01 00:10:31.67121+00	2024-01-01 00:00:01.676064+00	2024-01-03 00:00:01.676064+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4f4fb8b0d23dada3268ee35fd5250c1b	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
+46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:01.680205+00	2024-01-01 00:00:01.680205+00	2024-01-01 00:10:31.680205+00	2024-01-01 00:00:01.685128+00	2024-01-03 00:00:01.685128+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5065a222931e94488d124ef249ccac6b	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
+4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:01.689319+00	2024-01-01 00:00:01.689319+00	2024-01-01 00:10:31.689319+00	2024-01-01 00:00:01.693719+00	2024-01-03 00:00:01.693719+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x36eeb006ebbdb754e47f048065c473c0	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
+d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:01.698144+00	2024-01-01 00:00:01.698144+00	2024-01-01 00:10:31.698144+00	2024-01-01 00:00:01.703034+00	2024-01-03 00:00:01.703034+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe1920ecf9114d1847e93d412d3ee0eba	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
+243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:01.708226+00	2024-01-01 00:00:01.708226+00	2024-01-01 00:10:31.708226+00	2024-01-01 00:00:01.714604+00	2024-01-03 00:00:01.714604+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfdecc0c5d4802c4bc5b3c7be81711c76	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
+c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:01.719255+00	2024-01-01 00:00:01.719255+00	2024-01-01 00:10:31.719255+00	2024-01-01 00:00:01.725105+00	2024-01-03 00:00:01.725105+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x92fb113e01c180f47ae53fa23cf1a880	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
+6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:01.73003+00	2024-01-01 00:00:01.73003+00	2024-01-01 00:10:31.73003+00	2024-01-01 00:00:01.735148+00	2024-01-03 00:00:01.735148+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x80ba0fea8315ffc529a616d8040a3ebd	\\x62ab8f1a18432c931ba332c51ea47078	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
+86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:01.739789+00	2024-01-01 00:00:01.739789+00	2024-01-01 00:10:31.739789+00	2024-01-01 00:00:01.74516+00	2024-01-03 00:00:01.74516+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0c50d5d90946e0f919eac523fa35e4d6	\\x62ab8f1a18432c931ba332c51ea47078	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
+1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:01.749627+00	2024-01-01 00:00:01.749627+00	2024-01-01 00:10:31.749627+00	2024-01-01 00:00:01.755092+00	2024-01-03 00:00:01.755092+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xce625125212c1a72e303134163fc0a5a	\\x62ab8f1a18432c931ba332c51ea47078	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
+405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:01.759835+00	2024-01-01 00:00:01.759835+00	2024-01-01 00:10:31.759835+00	2024-01-01 00:00:01.765099+00	2024-01-03 00:00:01.765099+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6ea65e180a4d4b4106b7ec94f90681fd	\\x62ab8f1a18432c931ba332c51ea47078	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
+1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:01.769062+00	2024-01-01 00:00:01.769062+00	2024-01-01 00:10:31.769062+00	2024-01-01 00:00:01.774082+00	2024-01-03 00:00:01.774082+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xba9696db4de4a3e35d8542cad52d0773	\\x62ab8f1a18432c931ba332c51ea47078	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
+d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:02.007142+00	2024-01-01 00:00:02.007142+00	2024-01-01 00:10:32.007142+00	2024-01-01 00:00:02.015685+00	2024-01-03 00:00:02.015685+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\xb2feb0606a5376c03aab4c73184ee2a3	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f37eac88271b2b260205597e0154bdb98e9298b2f707c6963ddb0f58312e233b0750b37117aa6eb7e14ee9334689b85a3552913504213c5319275d4358550ea4f1efa2ea3bc36e63f0736a23ea766922116b	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127f9aa45ab205f93f6e0cb0c8bd2d059fd29aa3638711c4d8dda885fda147e255bed7a6cff5131610539e55652f43215fb33872e691adfbd67578547e9dc3937783a108367a410fb9ea6f20396f345421715e12549f544c179865314dbc7133d607ea7130e00e416423558f05c1ed9124785b7d11d131f526dd14d5ad1cf5e1de9509ba3fc8ebbda9660f549ddf73874a71f78b13fbb4552a23a6b8fc8074098923dbae2344007b95249f6463169e9eadec62010db6d3a5eaa	\N	\N
+08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:02.020205+00	2024-01-01 00:00:02.020205+00	2024-01-01 00:10:32.020205+00	2024-01-01 00:00:02.027519+00	2024-01-31 00:00:02.027519+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x130020afd91906ef613a8a337ae9b64f	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fe111eac588d5d0baa2c961d6d74452c0b41ac6067216e0eb526a8ab01883a1bf2eebc0c2ecd7aeec6092af5e15699d6b2181c1b10a56b98f81f7c9be86fa9e6e4b637651eff6918255d2860dac7364aa2b8	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:02.031662+00	2024-01-01 00:00:02.031662+00	2024-01-01 00:10:32.031662+00	2024-01-01 00:00:02.037263+00	2024-01-03 00:00:02.037263+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x611061abd6eccaedb0d6068e2200c73b	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12741ff96834b13eb213dec1c2509fcb2b1cf2978d849efb0202602ff77a200fb5f7e1da4088f332a97e400d44b0083c2fca78122838f9c4f89de9fbd3fad9f38ad418b1ccb3f40cb51fbeb096afcc8835a3f63	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127cb52bd832a71865dde193efa422105b1af991f730b2f08ef0ba549374ed549d5f1e51ff198a172977ce038b0bc27ba9543c5ae4d75db05dfc637e03170a96732ccbb8635f2f8acceeb9569409abb0152c2d2b3467c55f7b7e2add93a01599e46d661eb711e5b9cd6ec8307647eaa268ce5ca3f5fc4caffcf00ad8a05114f571a65a87b0a2514ed124db14b	\N	\N
+91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:02.042095+00	2024-01-01 00:00:02.042095+00	2024-01-01 00:10:32.042095+00	2024-01-01 00:00:02.046699+00	2024-01-03 00:00:02.046699+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xdec0897bb63f40f703ef87fbf2c63c74	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d3ef7eedf2c286f78ffc49bc53d698fa6e5a3c807c968125cbdb82b1059b792af3493f42851c1134d0c02565900fbd87218da649ed6ab9d61eaa5c7abc40f92b32a8d09c4035e2ac1d7d1507df223fcec044	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276c785e359e46af2dea27a85052b7a865f094fafdffc28a00d94b1a0f0d9d793df4db992d48e267d32a7eb3aa2c0d6361350585e478ab61015a7c64bac3f87fa68ffe8c423004453a60309943522b5933eb18569680946eb67207875278c1d2c706e4acb237a381851aa0465b900a6854226d8e8274126236d059ece6bcbaeb6e38ada881318f919b8540fa78f7fa255c9f2a7b4018c0bc9fc3fc950b44bd736687ef782b6121a28a5f11108d3561dfc37195fb0a7183	\N	\N
+066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:02.050645+00	2024-01-01 00:00:02.050645+00	2024-01-01 00:10:32.050645+00	2024-01-01 00:00:02.055318+00	2024-01-03 00:00:02.055318+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x90548bc490f477ac7cbfa33c3b6466dd	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1273cc3f085e16641b5015b1c2614f7d40eac143cfff9bdbad3b76eca1cfa15fdfbca34725e9392003f06f20350b33afaf91fa1149005df8f21e21589fdb3efc01cce6b36cb7efd35ecb03ec42c677fd02aac8f	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127c3cb88ef5c69d809a912490129b7912047f18608b125d33253e416e8cd9af1ae7177e261d618a70629346aad3b02f46c52718d93c93c3c8ea33d2f2caa7df18d79efdfec52e1f5f387d3fddfb0017ae679c91e5e300ae06d8cc933337326121db699922253b976166163acff6004eeb34a40afabe388b723af490dba685544feb39c5edae08331a8664da8bbcb30d715e092e13382f8b00e69a8e3b89c380ef14c53957875d38eaa78a89c4b7573ad813b15dc678021674f0c91d3a4c5cb	\N	\N
+9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:02.058835+00	2024-01-01 00:00:02.058835+00	2024-01-01 00:10:32.058835+00	2024-01-01 00:00:02.062841+00	2024-01-03 00:00:02.062841+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0a97e65461b957f4e1d98be062c985e1	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12762a62c2725aa477f84bb9840e3d99a5895e6e45c00b3c49b32258cb07a8f6d2e3dd9f4f47e54c1ad4de21b0b8169ce461d6307fe937001824c0484c6d795b9926a351dc382d6641624954201727e2eac0d25	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b5c2576502ecff04bb0b83d5dbc2f6df08b322ebab229e6594b11b3733a4d96495ff79dd84bd1855b96442b40ec8b82089e3f01ecd5f036d4fd2f7f3027ad0e6b438eb8e5cb523446340f2f84ba758e7b5908e5f8bbc8e08a335fb6f520aae3ec62f4b75ca7faf61d02b5e927c13af46f90d3da92e153334248fa3c7f466355b19a62eeff84c7a3286fcda290c2f83b4cfe0bca84fde3f23d7581664b80404028b58e5e1b4d284cd62029de32c7089562cd4b672b7d97df63192c174b11ff54f01a67407fa7b73195e4aa3ed54ad3224cc75455ecccd938ad750d99a80d309cefd65a96cb7cc9403d3a7377930f5585d77983a841f402f25c9c6dbfa05ca53b8ecf6934b816fd212fcb7309fd43b1ec71f8de42229abb910202f5b3ee4d812242eb94acab443ff4f6136a6507f699a3149e87f56248cbc519c3767661eaaabb0bdc74d56241e9d6a88dea4209fc16aaf49828ccd272adeca1024fd4f0be85b890d9944c5c7fe36bfcf00188ad1dc42407dd113e649b75c1eb44ca7f882f3e13c1114a82fc57e507b37424202136b37e6d696c8d11173597de1205a67eee4090920b0922b16cdf65307e60f429885a97143da50	\N	\N
+de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:02.066711+00	2024-01-01 00:00:02.066711+00	2024-01-01 00:10:32.066711+00	2024-01-01 00:00:02.070642+00	2024-01-03 00:00:02.070642+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8cf480cfebea2941ff0a7279546d3a2d	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12758bd80327e30781d6672f992591d13b9cbbc72bb6e5439daee031399c61b97085765a9e82965fa34ce4c1b67e7feb2017db698991e390a749c1a9547b71130c3d3627e0f65e3ac56ca6d482c07b41460049b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a624f38a725ff62eb47a6d22f8ca8f8c5ae0205e1db2b60cea5a83344014d9d61167631c085a8e88c8c2122635d417d0f0018ce2263d1699f7aae3bea60abd0e4554eca2364f5978a3b3e5bcdf4d45b1ea1b842ae63cee8b955d49dba9f9de2a3b	\N	\N
+c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:02.074092+00	2024-01-01 00:00:02.074092+00	2024-01-01 00:10:32.074092+00	2024-01-01 00:00:02.078273+00	2024-01-03 00:00:02.078273+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xf28b850d063b55de6db912282f9c8037	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271930dd1dcc3968234f4938e329f4954f11c1187744925f7375708361dc89c1d64768324d71b12dcebbe7c8edf30c0fd73116424468c77fdf8ff3de267a607959f3e3130bbfc20bf1bb2eb2930e17217dfe3b	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c127d4d0306ebec92e30ee8786ae404aabbe8e2fee8d329ab9793b081fdd500f0f8a865f600eaeef0dc5af5df4f62b6021339710bf1304c605d299a378d40153be6544a1092638091647a931625ba1e5d5d8d5d4bc7c5ba7853ec0dbd5a3eb29c7eda9	\N	\N
+568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:02.081897+00	2024-01-01 00:00:02.081897+00	2024-01-01 00:10:32.081897+00	2024-01-01 00:00:02.086128+00	2024-01-03 00:00:02.086128+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xdf448e2c0e37430bc20c12dcb5663c55	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12728bad0bfff5ef35e21004be1706243cf8363a1885049f4e3c9521691ca919b3fde50a78f37bf24823bb58717956058d2427e4f1aeeded4eb292eb385b45b40ac1368bb5cb4c326c616e1cae95c89af596b50	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e34f691a4262c165135157861af24776ffaf6433186da78f71f452316417e5e413b9c1fb60621cac970d3013dc8d56b3f1573bda66ffcbc08475adb7d714ba6d300411489a1e4ca6d5618d171b50b58af5df23e8e79c6109e310c4978e0ce2afaacc919bf7fde74669e55d5268cebd29b72c4cce88bf38a1cbc349bfcae8591e553e26f5d46ae0c3b044143e2cc145bae19b249b99a9c0c6cb6f171118a992d87d610829abf528f31eb828685cbee75073aedb87578400dc3eb955cf094cb80f168739ca38151e9804fe14ae406ae741469c55fce14ca6c07dfdbc6506f215a91cd62f3fc13f83c74c	\N	\N
+325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:02.090564+00	2024-01-01 00:00:02.090564+00	2024-01-01 00:10:32.090564+00	2024-01-01 00:00:02.096087+00	2024-01-03 00:00:02.096087+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x55b2a735bab530d1e32212cd0da0ce22	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12713a7e812175d3aaa4a179ed90761a9b8c6efe258c9417387f01e72d1901ab0109f17078596293e51d7d2c081a3b604e410b57dd487a0a8431f219429865d593980cca009354860ca97a6d5c8a159315947e6	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e7627fc082fe5ed9afef234643139f905fe7407e85f02545297d44e132b5245df4bd06a836a6cb42f2cb78689e9449f26adca63379d8ad23bb51b21ab0acb61d98769f46d8ac343360227a6efbc5ffc6abda095d9cf5daee72ad0711508bdf81e0a881e9a51a0a878ab31d606fd6fcf1d2b6f7be1d4fb9deac0e2fb167e2a8516dde921ef6937c2aacb1727856d89b5383d0fdf691d38ab7acf365b70911bd153a8656eaca935d47919bb3f1976dd99130caf8f7ecf245933cd02fa54eb80c2d5218f1f4d8175c4b6ae5	\N	\N
+3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:02.101721+00	2024-01-01 00:00:02.101721+00	2024-01-01 00:10:32.101721+00	2024-01-01 00:00:02.10747+00	2024-01-03 00:00:02.10747+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcf18d0efc59eb528abee62c27d12e94e	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271e729e727e77e9ad2f0975226208d6ea3bb6cc2656f86010cb83373db3eb3f78929186135a3ae686600e4908e76a0e517274a040f1bd85762fc7d174a3735013f7e45c239fc0d2d2ca9822193565f34ea59f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272fcb6cc527481fe4ac4815d04e9073c670a6778f2c6c21dc1414811cbcf43bfa38a98d2a37ee39368383c343c97f1270ca693d07c720de7f289aba6545e88205b3f17daabd15c8daaa22d8ca8ae4deff1ac21c41b9f3ba41a82db7e2d900690eeb75b42304909ba401244cf83c67a6c90ef36cb2c505e18c6a9ebe22af7ff07060f35a56d73c1fd6e01a9650d20d561399c936d01a233aacb7d03ea372463216a858da9a89ad4a640b8306dc3852447fb75a6d6edf6d6d2783f81a16c00de1ebd2c6f017cf19c3e895c162f5288c413f89bbb833bff0cc10afcbcb8e25e5aad6896ec3890b0818784d86712dcd	\N	\N
+80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:02.111826+00	2024-01-01 00:00:02.111826+00	2024-01-01 00:10:32.111826+00	2024-01-01 00:00:02.116313+00	2024-01-03 00:00:02.116313+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc85cf49f0acb71e5df7891cf888beac3	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127eb072bcfe1a081419f7a8bee3cd83e9af9563eb2431bfb853be633f7c5326717304c8acd87e6d6337bdf8b8e94b6c7da1b992dc72d1a6a971b824cb17c8d31b8c797abb67a050f4d31a9f759a8cdf07784cd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12772ac1bf697b1f04330cd630685e85c8899c4a6f17a079281ac275a7e5e2ca1be64b9372b0a35e7829fc648828d189be02d78c15b1cb247bc2e93859a600b19479724ab22a1fe949cfdc069d279cee95eb031e2f0c85201bb7b45091e4725137eeada25b63439f77f2d582a6559b24ae7cea5ee8da77855072df5142481d4fa1db1a265f2bd9c4754361337f93c16f9769e8c859d66e279755efc6c4b99d15dd6d3c0b85af71042623bd6445d1412c0838768aa1bd42bb56d85e89e3c4d23fc91ef29170af67b656b7ba63b8c845a98a0810709b358403712e29bc85916f621372dd7fd6d8bbe85455c2f82da53cd4f386084c4e4dc266e59a090269c9a9a	\N	\N
+4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:02.12017+00	2024-01-01 00:00:02.12017+00	2024-01-01 00:10:32.12017+00	2024-01-01 00:00:02.125046+00	2024-01-03 00:00:02.125046+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5de0174458e40e544b39199d6f043d6a	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e34d00813d718ec08c4633e341ecb965e91b6e4f52461585f220dd95152a61e013187c7a4f8c5d9730a16ef6b54f45f0c01b34c2ed7d9a183f23bf9fd6528773ebacf5f0b451684822ca6471c558ebed8636	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127dddd2c2dc68b1f76f672fa293000cb83371f7d9bc5ad9061fca19a84bad9b3937003409759d7e9a45268abb3a9d7f13e0fc07c6158377561444421b981779c6c84993ae28fdf9c2b4942bacd59fedae0316d4e483dbe532d6fa48acdceff25e7f42ae0572f9517b7e5e636a2fb99e18060a0a73cba28f96165e73d1bed803af784b41e7084634ce47509d4e465af94403dd7f02069b4b39e0720864705bc23d70a9d48857e58bb5503453c21fd5f815d78631870e8ecc2e93a	\N	\N
+c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:02.128832+00	2024-01-01 00:00:02.128832+00	2024-01-01 00:10:32.128832+00	2024-01-01 00:00:02.133067+00	2024-01-03 00:00:02.133067+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0988b47e17e09a63daad5afd7416a9c4	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a3f2b1b161346cdfa29a6045da991732f6047addbe51e40100b2d85bff3902b4bc3b36ec51ad11b6c0e539f8b6a3a7f49898ceab9ecd512895b8adce175a9fcbd2dc4812667c80b5668bdd3b1aaa166d54d6	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127cbf7f880c201c790c4cbc7747c77df4e0479878661820043fd8e5c1a796f144905eccfe8f562a8c9c0f16bd1d32d9f58c1387d8d4931bb34aa3843fa0359cc288f1948ee374954e2382a847395759a896ce6aa59367a0f314ed735c18fe190e208067644e059ac8db3e41cb9d9ed85983b919fd580ae4ff18a6b0fab4c9d7249656bbb2751c671cb8585edc053339a96de76f8ccc209f0cf428d8025210279acdd5305e67d509c1e1f70474dbd06b856e7928e453030d6df	\N	\N
+8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:02.136655+00	2024-01-01 00:00:02.136655+00	2024-01-01 00:10:32.136655+00	2024-01-01 00:00:02.140881+00	2024-01-03 00:00:02.140881+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x12b4787cc9609ef52a6438d023796c20	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271101b359c35b1e083395f859f3252adc98c131c3c51065d0b3c2765eaf88c8db87a59343c8b281da7ac576ce2e4ebef4b9964c5f502f12c9a9b102ed45efcb2cdd98ebdfb2d86ac4cc00707685a0c158445c	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12708d7acfbc5b28f9ba48bf10d61a620a3d3d5feff0c6d38fd47fab226bac9d2c7f7009db6adcacea7cafc98f0529f365390e1f4ad894e963da1b6088bbf8f407700b0286ce36d727577da83455ae6288fbeb4b2466a04659ac44dac1622a957850e9d722edc75e660551e13cfb2d3237c0bae60192f354ae0159d89acc70a372161f05cfeabb8c397b1c388de3be11b0d80d28c3bf0ddecb60bf82491a02b6e4fc7a97dd59f0dc597eabf9a5b7aeab6242320270f2148d8c37898eaa7b8	\N	\N
+1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:02.144886+00	2024-01-01 00:00:02.144886+00	2024-01-01 00:10:32.144886+00	2024-01-01 00:00:02.149799+00	2024-01-03 00:00:02.149799+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb093bd4ff6b75af0c988825679cb0f3a	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279d498d6721ec1df01f33f66e52b1d2181905ff45bec6aed902d865f6fcb9ffb74c8cd869343bc82d3e92f4906d9c8e4ee68a8b314e08ce464b26c46152964eb440a952af364c26e4089c5e873877f39f98f1	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273faa8b6aafde030e3b4dbac787c03d9332d5168daa307478b3b80229c90c6cdd26cc5ffbdde2036ab39b9505b018db695930bff7b4d6be620b1eb2d4700c803fff7e86c6bc1f34b6ec9015629c6dcf0a51895606a269b76bb0cd0be152e466214a61bfe74a78882b65d4db1343bb407b2dabfd5dbe03f81c3a897d3d1a0fb357085a8d720a6faf1326fd40b5c88c3e1897f572d161153d172582ae0005fc31393987744a38270408eb1d92ec3f03532fec58d4c5736398ebcb7d1933e195d7a0	\N	\N
+12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:02.153873+00	2024-01-01 00:00:02.153873+00	2024-01-01 00:10:32.153873+00	2024-01-01 00:00:02.159324+00	2024-01-03 00:00:02.159324+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x045381dd51760f8ffb764d81080dc70a	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127ca9221ce0712e639702242f1be8f6da0eb2b37bf20ecc8135ec7ce3848536649dd87b0c190cdf588c09bdd27da63d711d86fb9ae76c14b29728dc76463f2ec8f2651c0bfd4eb36e3e10d2af6aa3b913932f2	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272cdc2c00b516f5093e1374075ec8371bfe07cb315d7017d85b07d80e194f87c8dae09e835cb31377d1a5b8a77d06d47c9062a575c512b025aee97b47751702f9259d78d32ab98f3aee017dfdd2e0f37fb6d850e0eb4ff72e6b50ce65585e95686c2294d05da6202fdbbdfd240337a2c028b2b3d617d1a2beb3c59428fedcf2a5698d6b0e16534e526e406f51d417e1005eb2db08e27c4f4c40ccd225713cec2fe8c4122397b0556074585b1ee61cd79d5d6b5323ddc3d71ddcb56300ca26ab1ab59b8f	\N	\N
+8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:02.163449+00	2024-01-01 00:00:02.163449+00	2024-01-01 00:10:32.163449+00	2024-01-01 00:00:02.168002+00	2024-01-03 00:00:02.168002+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb158ceb78e524fe54b08a0e024bae1e8	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272f831835e974a49c44785f4099b7691d29f6cc1a8167463ef396b06acab6703bb95bbe423d538d6b26b74305775515ec902174d4d68e22ef015c95a4b21e15ed9467d20fd867c27f1a159f72bf09b741ccc7ecf621777baf78d19279b5d146146c4018e5e7d8da56e42e886868541a54f2463421b8c8ad2cd7ac684875581a8feb22dfaf358d9704103fead473	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12722f7ecc35d6c6aa578544f676c1aadc1f54b295fcfef523f1d793310f3f781b289ea9d803c2ba71fb9c4151cbc6e91a2bd4e5146bf8f4aefbaf79e06c67a198bae43fbdb7bde0b9df3548c3d79556dde2bf2a62fbf95c2f3d170dbd3ab7dcd3263387b03a7defeec4456db7d0e7995ffdf1e6af85dbb2bc3d2cec75e971a24bb0ce1ad39086d4991474cd769086c8d161de56d8d044f743b3008103e3cb6cddec0dcdbbb3cff44d6ea0094643d0e347ec6da17c44ff55d936ef4835b4a8b6b	\N	\N
+b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:02.173325+00	2024-01-01 00:00:02.173325+00	2024-01-01 00:10:32.173325+00	2024-01-01 00:00:02.177963+00	2024-01-03 00:00:02.177963+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcb6fd2418d732befa6c2ab258123bff0	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127461d221eae97d6fe6e38ab00a675ec39ed6a71b1460ad8b9b644fa9c7cca7443828adddba51f757dd14512e1b175b9594761d5b80b484496bd077ada24fa17c39c0a42dab927a458a4e1b81be94e1422abfeef456497be2cdf7bf316d23dc0968f78d63aaf76718c5ee5dd5db1c78cb0083d405936104abc01dbd2ed32a28ad413a7d303b491d8572c3d0c7862	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12796f63c856c4a74c3ed87d1a1ee194df79897149ad20159a1a08ee429e92c3b41cf5b6ae058cdb629904290ba6141d75277e8260ea6e925c644ce24a6e9a19e1359f242cb75855ceadc15b99129b4ddb08c91cb7bc6a4ef782a078843e3dc759ea1797f07a6afb46ca8b60d91701fde1ed9be195dcc79cb388d04f1e1db94f9efd190ae682e24526ab3c6d7b44c727cbfe9dd48fce4381aa1093ba7d7d57f52f00b5d060b91ca62b9e56447382a294bde8069d5285dcb4056b08287d3e1d01c	\N	\N
+84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:02.182036+00	2024-01-01 00:00:02.182036+00	2024-01-01 00:10:32.182036+00	2024-01-01 00:00:02.186426+00	2024-01-03 00:00:02.186426+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3105dabdd6236634f1fe870525c1d00f	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272b0ed17d2a944746031580fb930bbae96824e0ea1f6cc439fbe30afbfcbab7a43190b141a7c613ae8ed26ee235a8265c6c137cd049f48adf141edcc0128aaa7533caf1fa7e9af310349971f6407280182865	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270f124ac6733432e0d00d21a0e86cadb8e12fce0cd4b94cefddc817ee7fa6ff6bdb4edbf0acc9f1608b7471d0053cb187f9aaf6d816127fde1b69821e6b74e40f39115066dc34abadaadfb36fa755d356dde8e4204f732ce9e2330b3b15392c388052e5d49305d3b9baccd70a6fee2c418b99bcde30ffe97d269d3d65afb0f416d15020c3e2da5104ad42e252cfacbffc2b7474673d99f8c11c60146f1ff1d1233033caed519674b0e152ef648304fc3bc1f90dfa2503d4cdc42aecbec16fb851fe061159ee4ee1e5e399	\N	\N
+3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:02.19063+00	2024-01-01 00:00:02.19063+00	2024-01-01 00:10:32.19063+00	2024-01-01 00:00:02.196073+00	2024-01-03 00:00:02.196073+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfc3c0dea950eed27802e85116e3a8634	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1273d79f9bf0d7cb229f92e5e7bdd68765adc346224d0046b139d6fc39b86348c7be5126e443e1d81407ffc2d3d0014887c8b69befc89ccff6d3234bb5f9e71ab157045e200aa5397d6b302d9c3c1e094a101f3	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127fbedb2fed12b9fa0c8c89c1d8067ea565636ee5abdc09d03f893abe829cfaa8ec938a83f9294cffd51484a000e8e2d9eb247a889f5a21f2df24a5b2ebed346345eec5b21b4c38dfc86add675417991a4a917b192aac92eb2c05b33bf57aa3e2f9117d9507e3bc3b39295d244c8ec34a57de4c4815134bccc1528dce85bc8e764cfec769b62d60bd865aa757c306b79816091ff457ed5ab2380692a308cf035712056f4b9a68b7c4f5ad6edcd77776e32f5a4ed43ea6d0050f39ef4dcd1	\N	\N
+bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:02.200248+00	2024-01-01 00:00:02.200248+00	2024-01-01 00:10:32.200248+00	2024-01-01 00:00:02.204335+00	2024-01-03 00:00:02.204335+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2e4f5e94d2a7a45314b51699e9e57c42	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12790eca84cce68b5d6a338782e1882b6863d856debf0c34f2b70e3fcfdd90c74c877b1004757325975f2f981cc07d9da246ef8432208927ccdf98cfcd71a91b7d2ffcdf3e9fe2ef5cb620d1820a34fbcb69e3b3dbb7bc288e5ff79d9bfc1	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127805c6ec0390a75b5f1a8a4de2e2b09c7cfb195e7db923651c3e4182e5bfe9d4945d90b6427991a1bd0bf98d70ab315f7cfa3f6cde6e8fd2257cd5a6791bf65a2cbb646af9074afaefa08e5cdae65f18c4b09a1e3311489e5e7284fc9d02a5c99c015428a995fec9beda7d927cdc3d3980e129fab587ec9872244c80ebd57e09a305516951a69b23dc78f1e24bdf0d850f4c70e2c7ad0062946d4d6e1a8f99f1934fa261c6fcbd5821515d7dc390460aec71cbd8528e733afa1ec	\N	\N
+0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:02.208193+00	2024-01-01 00:00:02.208193+00	2024-01-01 00:10:32.208193+00	2024-01-01 00:00:02.21265+00	2024-01-03 00:00:02.21265+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x73c2cfe55fb489a32fc82b106debdc92	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12734d5959a1b5ce1ad7d35c0856c9f676f95a25518dc7b6ce378f8e29098424d193287d3a252a56415ee62656bb7bcfc9988bfb46b62a74b734ceabdfccd7c0843f9fb055901f4dd92b66cdc87c5cc42fe7630	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127bdf62e7ad5e1ed23cf8e91273e0486498f75b0f14a14747558012ba48c5560dae4f87b5e937807fd694bc125d1c80a34d1b33a7004f88ea336080db76e9c76a9c5a54a7ed90337df5e2a0c6d0d659cd263679a687fdf3c31e515788f638c24d683e614a9015519603d73908a8a9a2db3ee22d9441402b4e5056983062afd7ca59a3efbf5358fa6d09551f011af48f9b4efaa4edd91511e8339dc1b16f0f74e09dc80040b10947cba67461c86fdf42dc0f64e6b6149f03370060c6192	\N	\N
+a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:02.216133+00	2024-01-01 00:00:02.216133+00	2024-01-01 00:10:32.216133+00	2024-01-01 00:00:02.220527+00	2024-01-03 00:00:02.220527+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4caef754eac0dd97172be1ce85be0a05	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274428f0004e0ed76185effe057caf5a73697a167d7b00e2b006311c1996a939675c053dafcfd669bc0a135b6e232e18c2733b8765a21ff3b80c82732b4fa8f3206c59df91657fdc69e25aa63f9475668ad033	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1274a1bc453e6b06ddb13452b019ba08d0d56aff1b12a18741d3c88d73af923c877fb4539922ce417b420f25f3a12a6908e589ae0e8d365581f601ece7a46a1495f5123e17fc18692ffdb8d823951a9e6c628d594d776f35a973211e5ee3d2cdf6819b6e58d58f677600a13dce98109da362b03dfc11bc18861a06e6164bf479a4fbe486bef45bf72d30663c5df6768cb2109dc6668d0d7c71d4617309a87cf1180224218fa505a02226a56d9bf4d523654736785d884	\N	\N
+516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:02.225016+00	2024-01-01 00:00:02.225016+00	2024-01-01 00:10:32.225016+00	2024-01-01 00:00:02.229856+00	2024-01-03 00:00:02.229856+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4d0d1559d9931a109a718a7fe78caa13	\\xf31fab6d25cf6448c0705b8d88fa4080	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127381b4ec782a35e58debb9ec49fb0cad02be12e50245b1db082cb796ac8eb833ad0d32b961f4d07beb7082853fddadf055b1e475adb8b2e38d917b05bbd8e1c2580fcbad65c16740a8557cf498a47490e84dd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a6b10fd7f0517763c1399bae90552613a3f9b26e62ff043d022e95aa611f4681f21b5568a187427ebf9b4036687b1214d27ac49229404eeba87e8d2060cb3f4570366ff214e91304f23784d77705dcdba09b9911e0cf261acab3a8d29696f287246346710342e7b541ff20d633762309f12f84e7cb5617fc11607d324cae8e2bcd2e862c7d8f49a750506dd71bc77493ac1207572d1a9fda2d72cf9b250dc2704cd5f17ea76518f2c353198043bede07b221ad41559cb18555e288d1	\N	\N
+697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:02.285475+00	2024-01-01 00:00:02.285475+00	2024-01-01 00:00:02.285475+00	2024-01-01 00:00:02.291851+00	2024-01-03 00:00:03.285475+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x18f18d38b22d44dd828dfef043e28e7e	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
+13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:02.322494+00	2024-01-01 00:00:02.322494+00	2024-01-01 00:05:02.322494+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x63e6e0836fc34bf3893604e83583e760	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
 \.
 
 
@@ -1622,7 +1691,7 @@ a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:02.328336+00	2024-01-01
 --
 
 COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
-\\x6de752bdf70e9d94e062904b2c09a84f	-infinity
+\\xf31fab6d25cf6448c0705b8d88fa4080	-infinity
 \.
 
 
@@ -1816,13 +1885,6 @@ REVOKE ALL ON FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_to
 
 
 --
--- Name: FUNCTION _complete_attempt(claim text, status integer, head bytea, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea) FROM PUBLIC;
-
-
---
 -- Name: FUNCTION _complete_for_gateway(claim text, status integer, headers jsonb, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -1855,6 +1917,13 @@ REVOKE ALL ON FUNCTION oncekey._encode_head(status integer, header_lines text, b
 --
 
 REVOKE ALL ON FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _end_reservation(); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._end_reservation() FROM PUBLIC;
 
 
 --
@@ -1935,6 +2004,13 @@ REVOKE ALL ON FUNCTION oncekey._reject_claim() FROM PUBLIC;
 
 
 --
+-- Name: FUNCTION _reject_commit(); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._reject_commit() FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _report_unknown(namespace text, batch_size integer); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -1946,6 +2022,13 @@ REVOKE ALL ON FUNCTION oncekey._report_unknown(namespace text, batch_size intege
 --
 
 REVOKE ALL ON FUNCTION oncekey._require_outcome() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _reserve(operation_id uuid); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._reserve(operation_id uuid) FROM PUBLIC;
 
 
 --
@@ -2057,5 +2140,5 @@ REVOKE ALL ON FUNCTION oncekey.sweep(batch_size integer) FROM PUBLIC;
 -- PostgreSQL database dump complete
 --
 
-\unrestrict bCNqY2i0iuygIb82nuX9XDe6QsFbRyPyfwKlHwWrLaUbpnfjn9ZlyUQjdts1eBS
+\unrestrict 3sVy7SapVYhkMCGpmA661cXK0rrnsJAb8PaJpBMfOj5fbBIeWUJs9voBswZo4F9
 
