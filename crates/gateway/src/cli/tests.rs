@@ -71,7 +71,11 @@ fn check(sample: &Sample) -> Result<(), String> {
             let has_code = |file: &&str| read(&format!("examples/adapters/src/{file}.rs")).ends_with(code);
             require(["sqlx", "sea_orm", "diesel", "deadpool"].iter().any(has_code), "not the tested code")
         }
-        "rust" => require(read("crates/tower/src/lib.rs").contains(&format!("../{page}")), "not a doctest"),
+        "rust" => {
+            let includes_page =
+                |name: &&str| read(&format!("crates/{name}/src/lib.rs")).contains(&format!("../{page}"));
+            require(["oncekey", "tower"].iter().any(includes_page), "not a doctest")
+        }
         // `cargo xtask dist --check` renders this file.
         "yaml" if page.ends_with("kubernetes.md") => {
             require(read("deploy/helm/tests/postgres.yaml").ends_with(code), "not the tested Helm values")

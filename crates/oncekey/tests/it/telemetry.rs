@@ -131,10 +131,11 @@ async fn gauge_follows_a_stuck_transaction_without_further_requests() {
 
 #[tokio::test]
 async fn sweeps_outlast_an_outage_and_stop_when_idle() {
-    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    let (shop, metrics) = (Shop::without_schema().await, Metrics::capture());
     let once = shop.once().await.sweep_interval(Duration::from_millis(10));
     let tasks = || tokio::runtime::Handle::current().metrics().num_alive_tasks();
     let pools_own_tasks = tasks();
+    once.install().await.unwrap();
 
     shop.execute("ALTER FUNCTION oncekey.sweep RENAME TO hidden").await;
     send(&once, "a", "insert a").await;
