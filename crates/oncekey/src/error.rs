@@ -30,7 +30,8 @@ pub enum Error {
         source: BoxError,
     },
 
-    /// The setup, an argument or the closure has a mistake, such as a missing schema. This call committed nothing.
+    /// The setup, an argument or the closure has a mistake, such as a missing schema. The transaction is rolled back.
+    /// If the closure ended it with a raw `ROLLBACK`, PostgreSQL has committed each later statement by itself.
     #[error("{message}")]
     #[non_exhaustive]
     Usage {
