@@ -1045,3 +1045,25 @@ def test_records_do_not_queue_behind_claims(database: Database) -> None:
     app = protect(database.url(), count_unrecorded, scope=scope, max_connections=1, store_timeout=timedelta(minutes=1))
     assert asyncio.run(post_all(app, [unique() for _ in range(30)])) == {200}
     assert max(unrecorded) < 15
+
+
+def test_route_class_may_call_the_route_in_another_task(database: Database, engine: Engine, mode: str) -> None:
+    """Python 3.11's `asyncio.wait_for` does that, and route classes use it for timeouts."""
+
+    class TaskRoute(APIRoute):
+        def get_route_handler(self) -> Any:
+            handle = super().get_route_handler()
+
+            async def handle_in_task(request: Request) -> Any:
+                return await asyncio.create_task(handle(request))
+
+            return handle_in_task
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    app.state.engine, app.state.idempotency, app.router.route_class = engine, idempotency, TaskRoute
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(dependency(app, mode))])(create_order)
+    with TestClient(app) as client:
+        first, retry = (client.post("/", headers=KEY) for _ in range(2))
+    assert (first.status_code, retry.content, is_replay(retry)) == (200, first.content, True)
+    assert database.entries("key") == ["order"]

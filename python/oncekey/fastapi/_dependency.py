@@ -2,6 +2,7 @@
 
 import inspect
 from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from typing import Any
 
 from fastapi import Depends
@@ -13,7 +14,9 @@ from oncekey._operation import ensure_operation
 from oncekey._options import SAFE_METHODS, Settings
 from oncekey.fastapi._call import CALL, HandlerDecision, RouteCall
 from oncekey.fastapi._connections import Database
+from oncekey.fastapi._internals import find_exit_stack
 from oncekey.fastapi._routes import Protection
+from oncekey.fastapi._state import RequestState
 from oncekey.fastapi._transaction import RouteTransaction
 
 
@@ -39,14 +42,13 @@ class Dependency(Protection):
             parameters.append(inspect.Parameter("db", inspect.Parameter.KEYWORD_ONLY, default=Depends(get_db)))
         self.__signature__ = inspect.Signature(parameters)
 
-    async def __call__(self, *, request: HTTPConnection, scope: object, db: object = None) -> AsyncIterator[None]:
+    async def __call__(self, *, request: HTTPConnection, scope: object, db: object = None) -> None:
         """Claims the key.
 
         If the handler must not run, raises `Skipped`, and oncekey's middleware sends the response.
         """
         if request.scope.get("method", "GET") in SAFE_METHODS:
             ensure_operation()
-            yield
             return
         call: RouteCall | None = request.scope.get(CALL)
         if call is None or call.routes.app is not request.scope["app"]:
@@ -57,22 +59,29 @@ class Dependency(Protection):
         if route.protection is not self or call.handler_decision is HandlerDecision.RUNS:
             if route.protection is self and isinstance(call.state.execution, RouteTransaction):
                 call.state.execution.check_repeated_call(db)
-            yield
             return
         errors = route.errors_before(request)
         if errors:
             # FastAPI skipped an earlier dependency because its parameters are invalid. That may be an access check, so
             # refuse the request before it can get a replay.
             raise RequestValidationError(errors)
+        exit_stack = find_exit_stack(request)
         await call.start(route, scope, db)
-        execution = call.state.execution
-        assert execution is not None
-        # Roll back oncekey's transaction if it is still open when the route exits. `get_db` exits next, and might
-        # otherwise commit what is left of it.
-        try:
-            yield
-        except BaseException as error:
-            call.state.note_error(error)
-            await execution.roll_back(error)
-            raise
-        await execution.roll_back()
+        await exit_stack.enter_async_context(_watch_route(call.state))
+
+
+@asynccontextmanager
+async def _watch_route(state: RequestState) -> AsyncIterator[None]:
+    """Notes the route's exception, and rolls back oncekey's transaction if it is still open when the route exits.
+
+    `get_db` exits next, and might otherwise commit what is left of that transaction.
+    """
+    execution = state.execution
+    assert execution is not None
+    try:
+        yield
+    except BaseException as error:
+        state.note_error(error)
+        await execution.roll_back(error)
+        raise
+    await execution.roll_back()

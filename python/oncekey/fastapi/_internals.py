@@ -2,6 +2,7 @@
 
 - A route's `dependant`, the tree of its dependencies, and the function that validates their parameters.
 - An application's `user_middleware` and `middleware_stack`.
+- The stack on which a request's `yield` dependencies exit.
 - The names of two functions in a traceback.
 
 Each use says why no documented interface does the job. This module never changes a route. `check_assumptions` runs at
@@ -10,6 +11,7 @@ startup, and refuses a version of FastAPI whose routes it cannot read.
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AsyncExitStack
 from functools import cache
 from itertools import takewhile
 from traceback import walk_tb
@@ -118,6 +120,18 @@ def validate(parameters: list[Parameters], request: HTTPConnection) -> list[Any]
     for fields, source in parameters:
         errors += request_params_to_args(fields, getattr(request, source))[1]
     return errors
+
+
+def find_exit_stack(request: HTTPConnection) -> AsyncExitStack:
+    """Returns the stack on which the route's `yield` dependencies exit, after the response and its background tasks.
+
+    oncekey's dependency cannot use `yield` itself. FastAPI would open a cancel scope for it, which fails if a route
+    class calls the route in another task, as `asyncio.wait_for` does in Python 3.11.
+    """
+    stack = request.scope.get("fastapi_inner_astack")
+    if not isinstance(stack, AsyncExitStack):
+        raise _unsupported_version()
+    return stack
 
 
 def precedes_handler(error: BaseException | None) -> bool:
@@ -260,6 +274,10 @@ def check_assumptions() -> None:
         cause = None
     except Exception as error:
         cause = error
-    raise ConfigurationError(
+    raise _unsupported_version() from cause
+
+
+def _unsupported_version() -> ConfigurationError:
+    return ConfigurationError(
         f"oncekey cannot read the routes of FastAPI {fastapi.__version__}; use another version of either"
-    ) from cause
+    )
