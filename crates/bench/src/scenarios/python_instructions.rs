@@ -114,6 +114,9 @@ async fn count_postgres(application: Application, keys: &str, package: &Path, re
     let mut valgrind = vec!["valgrind".to_owned(), "--trace-children=yes".to_owned()];
     valgrind.extend(callgrind::options(&profiles.path().join("%p")));
     valgrind.push("--toggle-collect=PostgresMain".to_owned());
+    // Turn off the pipes for vgdb, which are named after the PID. A killed Python process leaves its pipes behind, and
+    // a server process of another user would fail to start if it got the same PID.
+    valgrind.push("--vgdb=no".to_owned());
     let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
     let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
