@@ -26,8 +26,8 @@ use crate::scope::{self, Scope};
 /// Extracting it does not touch the database. So the other extractors, such as your authentication, run before every
 /// replay, and an error of `T` is not recorded. It dereferences to `T`, and [`run`](Self::run) does the work.
 ///
-#[cfg_attr(feature = "sqlx", doc = "```")]
-#[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
+#[cfg_attr(feature = "sqlx-0_9", doc = "```")]
+#[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
 /// use actix_web::error::ErrorInternalServerError;
 /// use actix_web::{HttpResponse, web};
 /// use oncekey::Once;

@@ -39,8 +39,8 @@ impl<D: Database> Once<D> {
     /// Use it for a message from a queue, a job or a webhook event. The writes through the closure's connection commit
     /// together with the key and the result. Acknowledge the message after `Ok`.
     ///
-    #[cfg_attr(feature = "sqlx", doc = "```")]
-    #[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
+    #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
+    #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
     /// # type AppError = Box<dyn std::error::Error + Send + Sync>;
     /// async fn bill(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, cents: i64) -> Result<i64, AppError> {
     ///     once.run("invoices", message_id, cents, async |tx| {

@@ -1,33 +1,37 @@
-//! What oncekey needs from a PostgreSQL library.
+//! What oncekey needs from a PostgreSQL driver.
 
 use std::ops::{Deref, DerefMut};
 use std::pin::Pin;
+use std::sync::Arc;
 
 use tokio::runtime::Handle;
 
 /// A pool of PostgreSQL connections, in which oncekey can run a transaction.
 ///
-/// The feature `sqlx` implements it for the `PgPool` of sqlx 0.9. For another library, implement it on a wrapper
-/// around your pool. The book's page "Other database libraries" has tested adapters to copy, for sqlx 0.8, SeaORM,
-/// diesel-async and deadpool-postgres.
+/// The crate's [features](crate#features) implement it for sqlx, SeaORM, diesel-async and deadpool-postgres. For another
+/// driver, implement it on a wrapper around your pool.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a pool that oncekey knows",
-    note = "for sqlx 0.9, enable oncekey's feature `sqlx`",
-    note = "for sqlx 0.8 or another library, copy an adapter from the book's page \"Other database libraries\""
+    note = "enable oncekey's feature for your driver's version: `sqlx-0_8`, `sqlx-0_9`, `sea-orm-1`, `sea-orm-2`, \
+            `diesel-async-0_10`, `deadpool-postgres-0_14` or `deadpool-postgres-0_15`",
+    note = "for another driver, implement `oncekey::Database` on a wrapper around its pool"
 )]
-pub trait Database: Clone + Send + Sync + 'static {
+pub trait Database: Send + Sync + 'static {
     /// An open transaction, which owns its connection. Your closure gets a mutable reference to its target.
     ///
-    /// **Dropping it must roll back,** or close the connection, even in the middle of a statement. Otherwise the
-    /// next user of that connection would write inside a transaction that never commits.
+    /// **Dropping it must roll back,** even in the middle of a statement. Otherwise the next user of that connection
+    /// would write inside a transaction that never commits. Keep the connection's place in the pool until the server
+    /// has answered, or cancelled requests that wait for a lock can use up the server's connections.
     type Transaction: DerefMut + Send;
 
-    /// The library's error.
+    /// The driver's error.
     type Error: std::error::Error + Send + Sync + 'static;
 
+    /// Whether dropping the future of [`begin`](Self::begin) never leaves a transaction open. If it can, oncekey
+    /// finishes a cancelled call in a task, and drops the result.
+    const IS_BEGIN_CANCEL_SAFE: bool = false;
+
     /// Takes a connection from the pool, and runs `BEGIN`.
-    ///
-    /// It need not be cancel safe. If its caller is cancelled, oncekey finishes it in a task, and drops the result.
     fn begin(&self) -> impl Future<Output = Result<Self::Transaction, Self::Error>> + Send;
 
     /// Runs `COMMIT`, and returns the connection to the pool.
@@ -51,16 +55,48 @@ pub trait Database: Clone + Send + Sync + 'static {
     fn sqlstate(error: &Self::Error) -> Option<String>;
 }
 
+/// Lets an application share a pool that cannot be cloned, such as SeaORM 1's with the feature `mock`.
+impl<D: Database> Database for Arc<D> {
+    type Transaction = D::Transaction;
+    type Error = D::Error;
+
+    const IS_BEGIN_CANCEL_SAFE: bool = D::IS_BEGIN_CANCEL_SAFE;
+
+    async fn begin(&self) -> Result<D::Transaction, D::Error> {
+        D::begin(self).await
+    }
+
+    async fn commit(transaction: D::Transaction) -> Result<(), D::Error> {
+        D::commit(transaction).await
+    }
+
+    async fn rollback(transaction: D::Transaction) -> Result<(), D::Error> {
+        D::rollback(transaction).await
+    }
+
+    async fn query(transaction: &mut D::Transaction, sql: &str, params: &[&[u8]]) -> Result<Option<Vec<u8>>, D::Error> {
+        D::query(transaction, sql, params).await
+    }
+
+    fn sqlstate(error: &D::Error) -> Option<String> {
+        D::sqlstate(error)
+    }
+}
+
 /// What a closure writes through. For sqlx, it is `PgConnection`.
 pub type Connection<D> = <<D as Database>::Transaction as Deref>::Target;
 
 /// Calls [`Database::begin`] in a way that is cancel safe.
 ///
-/// Some libraries, such as sqlx 0.8, return a connection to the pool with its transaction still open if they are
+/// Some drivers, such as sqlx 0.8, return a connection to the pool with its transaction still open if they are
 /// cancelled during `BEGIN`. The call starts in the caller's task, because a pool's hooks may read task-locals.
-pub(crate) async fn begin<D: Database>(database: &D) -> Result<D::Transaction, D::Error> {
-    let database = database.clone();
-    let mut guard = FinishOnDrop(Some(Box::pin(async move { database.begin().await })));
+pub(crate) async fn begin<D: Database>(database: &Arc<D>) -> Result<D::Transaction, D::Error> {
+    let database = Arc::clone(database);
+    let begin = Box::pin(async move { D::begin(&database).await });
+    if D::IS_BEGIN_CANCEL_SAFE {
+        return begin.await;
+    }
+    let mut guard = FinishOnDrop(Some(begin));
     let result = guard.0.as_mut().expect("it was just set").await;
     guard.0 = None;
     result
@@ -71,7 +107,7 @@ struct FinishOnDrop<F: Future + Send + 'static>(Option<Pin<Box<F>>>);
 
 impl<F: Future + Send + 'static> Drop for FinishOnDrop<F> {
     fn drop(&mut self) {
-        // A future that has panicked must not be polled again.
+        // Spawn nothing during a panic, which may have come from this future. It must not be polled again then.
         if let Some(future) = self.0.take().filter(|_| !std::thread::panicking())
             && let Ok(runtime) = Handle::try_current()
         {

@@ -4,8 +4,8 @@
 //! `Idempotency-Key` header with every attempt. The key, your rows and the response commit together or not at all, so
 //! one attempt takes effect, and every retry gets its response.
 //!
-#![cfg_attr(all(feature = "axum", feature = "sqlx"), doc = "```no_run")]
-#![cfg_attr(not(all(feature = "axum", feature = "sqlx")), doc = "```ignore")]
+#![cfg_attr(all(feature = "axum", feature = "sqlx-0_9"), doc = "```no_run")]
+#![cfg_attr(not(all(feature = "axum", feature = "sqlx-0_9")), doc = "```ignore")]
 //! use axum::extract::{Extension, State};
 //! use axum::{Json, Router, http::StatusCode, response::Response, routing::post};
 //! use oncekey::Once;
@@ -60,7 +60,10 @@
 //! |---|---|
 //! | `axum` | The extractor `oncekey::axum::Idempotent`, for axum 0.8 |
 //! | `actix-web` | The extractor `oncekey::actix_web::Idempotent`, for actix-web 4 |
-//! | `sqlx` | [`Database`] for sqlx 0.9. Leave it off with sqlx 0.8 or another library, and copy an adapter. |
+//! | `sqlx-0_8`, `sqlx-0_9` | [`Database`] for sqlx's `PgPool` |
+//! | `sea-orm-1`, `sea-orm-2` | [`Database`] for SeaORM's `DatabaseConnection` |
+//! | `diesel-async-0_10` | [`Database`] for diesel-async's `deadpool::Pool<AsyncPgConnection>` |
+//! | `deadpool-postgres-0_14`, `deadpool-postgres-0_15` | [`Database`] for the `Pool` of deadpool-postgres |
 //!
 //! None is on by default. The library needs a Tokio runtime. It logs with `tracing`, and reports to the `metrics`
 //! recorder if you install one.
@@ -74,6 +77,7 @@ pub mod actix_web;
 pub mod axum;
 mod consumer;
 mod database;
+mod drivers;
 mod error;
 mod milestones;
 mod once;
@@ -83,20 +87,20 @@ mod scope;
 mod settings;
 mod settle;
 mod sql;
-#[cfg(feature = "sqlx")]
-mod sqlx;
 mod sweep;
 mod telemetry;
 mod waiters;
 
 pub use database::{Connection, Database};
+#[cfg(any(feature = "deadpool-postgres-0_14", feature = "deadpool-postgres-0_15"))]
+pub use drivers::deadpool_postgres;
 pub use error::Error;
 pub use once::Once;
 pub use scope::{Id, Scope};
 pub use settings::IsolationLevel;
 
 /// Compiles the examples in the README and the book.
-#[cfg(all(doctest, feature = "actix-web", feature = "axum", feature = "sqlx"))]
+#[cfg(all(doctest, feature = "actix-web", feature = "axum", feature = "sqlx-0_9"))]
 mod guide {
     #[doc = include_str!("../../../README.md")]
     mod readme {}

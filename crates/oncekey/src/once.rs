@@ -23,8 +23,8 @@ const MAX_TIMEOUT_DAYS: u64 = 24;
 /// Create one, and keep it in your application's state. It has nothing to start or to shut down, and cloning it is
 /// cheap. For a route that needs other settings, keep a changed clone:
 ///
-#[cfg_attr(feature = "sqlx", doc = "```")]
-#[cfg_attr(not(feature = "sqlx"), doc = "```ignore")]
+#[cfg_attr(feature = "sqlx-0_9", doc = "```")]
+#[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
 /// # fn state(pool: sqlx::PgPool) {
 /// use oncekey::{IsolationLevel, Once};
 ///
@@ -35,10 +35,9 @@ const MAX_TIMEOUT_DAYS: u64 = 24;
 /// ```
 ///
 /// A method that changes a setting panics if the value is invalid, so that the mistake shows at startup.
-#[derive(Clone)]
 #[must_use]
 pub struct Once<D> {
-    pub(crate) database: D,
+    pub(crate) database: Arc<D>,
     pub(crate) settings: Arc<Settings>,
     pub(crate) sql: Arc<Statements>,
     pub(crate) shared: Arc<Shared>,
@@ -60,7 +59,7 @@ impl<D: Database> Once<D> {
         telemetry::declare_build();
         let settings = Settings::default();
         let sql = Arc::new(Statements::new(&settings));
-        Self { database: pool, settings: Arc::new(settings), sql, shared: Arc::default() }
+        Self { database: Arc::new(pool), settings: Arc::new(settings), sql, shared: Arc::default() }
     }
 
     /// Creates or upgrades oncekey's schema. It changes nothing if the schema is current, and several processes can
@@ -176,6 +175,17 @@ impl<D: Database> Once<D> {
     fn change(mut self, change: impl FnOnce(&mut Settings)) -> Self {
         change(Arc::make_mut(&mut self.settings));
         Self { sql: Arc::new(Statements::new(&self.settings)), ..self }
+    }
+}
+
+impl<D> Clone for Once<D> {
+    fn clone(&self) -> Self {
+        Self {
+            database: Arc::clone(&self.database),
+            settings: Arc::clone(&self.settings),
+            sql: Arc::clone(&self.sql),
+            shared: Arc::clone(&self.shared),
+        }
     }
 }
 

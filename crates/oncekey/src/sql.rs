@@ -1,6 +1,6 @@
 //! Calls of oncekey's SQL functions, which `oncekey_core::sql` defines and the Python package calls too.
 //!
-//! Every parameter and result travels as `bytea`, so that an adapter needs only one type. A result with several
+//! Every parameter and result travels as `bytea`, so that a driver needs only one type. A result with several
 //! values is JSON.
 //!
 //! A new key is usually only *reserved*, with locks, and its finished record is inserted just before the commit. That
@@ -8,6 +8,7 @@
 //! COMMITTED and rights on the table, so every other case calls `oncekey.claim`.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
@@ -217,7 +218,7 @@ impl Statements {
     }
 
     /// Begins a transaction at the configured isolation level.
-    pub(crate) async fn begin<D: Database>(&self, database: &D) -> Result<D::Transaction, Error> {
+    pub(crate) async fn begin<D: Database>(&self, database: &Arc<D>) -> Result<D::Transaction, Error> {
         let mut transaction = database::begin(database).await.map_err(Error::database::<D>)?;
         if let Some(statement) = self.isolation {
             call::<D>(&mut transaction, statement, &[]).await?;
@@ -304,11 +305,11 @@ impl Statements {
     }
 
     /// Deletes up to [`SWEEP_BATCH`] expired records in a transaction of its own, and returns their number.
-    pub(crate) async fn sweep<D: Database>(&self, database: &D) -> Result<u64, Error> {
+    pub(crate) async fn sweep<D: Database>(&self, database: &Arc<D>) -> Result<u64, Error> {
         call_alone(database, &self.sweep).await
     }
 
-    pub(crate) async fn stats<D: Database>(&self, database: &D) -> Result<Stats, Error> {
+    pub(crate) async fn stats<D: Database>(&self, database: &Arc<D>) -> Result<Stats, Error> {
         call_alone(database, &self.stats).await
     }
 }
@@ -329,7 +330,7 @@ async fn call<D: Database>(transaction: &mut D::Transaction, sql: &str, params: 
     })
 }
 
-async fn call_alone<D: Database, T: DeserializeOwned>(database: &D, sql: &str) -> Result<T, Error> {
+async fn call_alone<D: Database, T: DeserializeOwned>(database: &Arc<D>, sql: &str) -> Result<T, Error> {
     let mut transaction = database::begin(database).await.map_err(Error::database::<D>)?;
     let json = call::<D>(&mut transaction, sql, &[]).await?;
     D::commit(transaction).await.map_err(Error::database::<D>)?;

@@ -30,13 +30,13 @@ struct State {
 
 impl Sweeper {
     /// Makes sure that a sweep follows within `interval`.
-    pub(crate) fn note_claim<D: Database>(&self, database: &D, sql: &Arc<Statements>, interval: Duration) {
+    pub(crate) fn note_claim<D: Database>(&self, database: &Arc<D>, sql: &Arc<Statements>, interval: Duration) {
         let mut state = self.0.lock();
         state.has_new_claims = true;
         // A task also ends with its runtime, of which tests and actix-web have several.
         if state.task.as_ref().is_none_or(JoinHandle::is_finished) {
             state.has_new_claims = false;
-            let task = sweep_until_idle(Arc::downgrade(&self.0), database.clone(), Arc::clone(sql), interval);
+            let task = sweep_until_idle(Arc::downgrade(&self.0), Arc::clone(database), Arc::clone(sql), interval);
             #[expect(clippy::disallowed_methods, reason = "a shutdown need not wait for a sweep")]
             let task = tokio::spawn(task);
             state.task = Some(task);
@@ -46,7 +46,7 @@ impl Sweeper {
 
 async fn sweep_until_idle<D: Database>(
     state: Weak<Mutex<State>>,
-    database: D,
+    database: Arc<D>,
     sql: Arc<Statements>,
     interval: Duration,
 ) {
@@ -77,7 +77,7 @@ async fn sweep_until_idle<D: Database>(
     }
 }
 
-async fn sweep<D: Database>(database: &D, sql: &Statements) -> Result<Stats, Error> {
+async fn sweep<D: Database>(database: &Arc<D>, sql: &Statements) -> Result<Stats, Error> {
     telemetry::declare_build();
     for _ in 0..MAX_BATCHES {
         let deleted = sql.sweep(database).await?;

@@ -67,10 +67,6 @@ fn check(sample: &Sample) -> Result<(), String> {
         "rust" if page.ends_with("retry-libraries.md") => {
             require(read("crates/gateway/tests/compatibility/reqwest_retry.rs").ends_with(code), "not the tested code")
         }
-        "rust" if page.ends_with("adapters.md") => {
-            let has_code = |file: &&str| read(&format!("examples/adapters/src/{file}.rs")).ends_with(code);
-            require(["sqlx", "sea_orm", "diesel", "deadpool"].iter().any(has_code), "not the tested code")
-        }
         "rust" => {
             let includes_page =
                 |name: &&str| read(&format!("crates/{name}/src/lib.rs")).contains(&format!("../{page}"));

@@ -18,7 +18,7 @@ const TABLES: &str = "
     CREATE TABLE children (parent text REFERENCES taken DEFERRABLE INITIALLY DEFERRED)";
 
 /// A PostgreSQL library, used as an application would use it.
-pub(crate) trait Driver: Database {
+pub(crate) trait Driver: Database + Clone {
     /// Returns a pool of `size` connections, which connects on demand.
     async fn pool(url: &str, size: u32) -> Self;
 

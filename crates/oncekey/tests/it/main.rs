@@ -4,8 +4,8 @@
 #![allow(clippy::float_cmp, reason = "the metrics are whole numbers")]
 
 mod actix;
-mod adapters;
 mod consumers;
+mod drivers;
 mod duplicates;
 mod faults;
 mod fixture;

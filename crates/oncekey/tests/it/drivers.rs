@@ -1,6 +1,7 @@
-//! One suite for sqlx 0.9 and for each adapter in `examples/adapters`.
+//! One suite for every driver.
 
 use std::future::poll_fn;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -8,18 +9,15 @@ use axum::routing::{MethodRouter, post as route_post};
 use axum::{Json, extract::State, response::Response};
 use diesel_async::pooled_connection::AsyncDieselConnectionManager;
 use diesel_async::{AsyncConnection as _, AsyncPgConnection, SimpleAsyncConnection as _};
-use example_adapters::deadpool::{self, Deadpool};
-use example_adapters::diesel::Diesel;
-use example_adapters::sea_orm::SeaOrm;
-use example_adapters::sqlx::Sqlx;
 use futures_util::future::join_all;
 use http::StatusCode;
 use oncekey::axum::Idempotent;
-use oncekey::{Database, IsolationLevel, Once};
+use oncekey::{Connection, Database, IsolationLevel, Once};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{FaultProxy, Pooler, PostgresServer, TEST_TIMEOUT};
-use sea_orm::{ConnectionTrait as _, DatabaseTransaction, TransactionTrait as _};
-use sqlx08::Connection as _;
+use sea_orm::ConnectionTrait as _;
+use sea_orm_1::ConnectionTrait as _;
+use sqlx_0_8::Connection as _;
 
 use crate::fixture::{Driver, Shop, post};
 use crate::steps::{Table, handle, send};
@@ -34,6 +32,7 @@ macro_rules! suite {
                 concurrent_duplicates_execute_once,
                 transaction_of_a_service_becomes_a_savepoint,
                 future_can_be_dropped_at_each_statement,
+                cancelled_requests_keep_their_places_in_the_pool,
                 isolation_level_can_be_chosen,
                 missing_schema_names_the_fix,
                 consumer_executes_once
@@ -45,7 +44,7 @@ macro_rules! suite {
                 async fn create(State(once): State<Once<$driver>>, request: Idempotent<Json<String>>) -> Response {
                     request.run(&once, 7, async |tx, Json(sql)| {
                         <$driver>::execute_nested(tx, &sql, true).await;
-                        Ok::<_, StatusCode>(Json(<$driver>::execute(tx, &sql).await))
+                        Ok::<_, StatusCode>(Json(<$driver as Driver>::execute(tx, &sql).await))
                     }).await
                 }
                 route_post(create)
@@ -60,11 +59,15 @@ macro_rules! suite {
     };
 }
 
-suite!(sqlx_09: sqlx::PgPool);
-suite!(sqlx_08: Sqlx);
-suite!(sea_orm_2: SeaOrm);
-suite!(diesel_async_0_10: Diesel);
-suite!(deadpool_postgres_0_14: Deadpool);
+suite!(with_sqlx_0_8: sqlx_0_8::PgPool);
+suite!(with_sqlx_0_9: sqlx::PgPool);
+suite!(with_sea_orm_1: Arc<sea_orm_1::DatabaseConnection>);
+suite!(with_sea_orm_2: sea_orm::DatabaseConnection);
+suite!(with_diesel_async_0_10: Diesel);
+suite!(with_deadpool_postgres_0_14: deadpool_postgres_0_14::Pool);
+suite!(with_deadpool_postgres_0_15: deadpool_postgres::Pool);
+
+type Diesel = diesel_async::pooled_connection::deadpool::Pool<AsyncPgConnection>;
 
 async fn open<D: Driver>(size: u32) -> (Shop, Once<D>) {
     let shop = Shop::without_schema().await;
@@ -142,10 +145,26 @@ async fn future_can_be_dropped_at_each_statement<D: Driver>() {
     }
 }
 
+async fn cancelled_requests_keep_their_places_in_the_pool<D: Driver>() {
+    let shop = Shop::open().await;
+    let pool = D::pool(&shop.url(), 2).await;
+    let (once, gate) = (Once::new(pool.clone()).duplicate_wait(TEST_TIMEOUT), shop.close_gate().await);
+    let send_both = || join_all(["a", "b"].map(|key| send(&once, key, "insert a, wait")));
+    tokio::select! { _ = send_both() => unreachable!(), () = shop.wait_at_gate(2) => {} }
+
+    // Both backends still wait for the lock, so a statement could only run now on a third connection.
+    let third = tokio::time::timeout(Duration::from_secs(1), pool.execute_alone("SELECT")).await;
+    assert!(third.is_err(), "the server has more connections than the pool allows");
+
+    drop(gate);
+    assert!(send_both().await.iter().all(|answer| answer.summary() == "201"));
+    assert_eq!(shop.count("entries").await, 2);
+}
+
 #[tokio::test]
 async fn control_sqlx_08_alone_leaks_a_transaction_that_is_dropped_during_begin() {
     let shop = Shop::open().await;
-    let (pool, _proxy) = pool_behind_proxy::<Sqlx>(&shop).await;
+    let (pool, _proxy) = pool_behind_proxy::<sqlx_0_8::PgPool>(&shop).await;
     for yields in 1..10 {
         drop_after_yields(yields, Database::begin(&pool)).await;
         if has_leaked_transaction(&shop, &pool, &yields.to_string()).await {
@@ -207,8 +226,8 @@ async fn failures_behind_pgbouncer<D: Driver>(prepare: impl AsyncFnOnce(&D)) -> 
 #[tokio::test]
 async fn works_behind_a_pooler_without_prepared_statements() {
     assert_eq!(failures_behind_pgbouncer::<sqlx::PgPool>(async |_| {}).await, 0);
-    assert_eq!(failures_behind_pgbouncer::<Sqlx>(async |_| {}).await, 0);
-    assert_eq!(failures_behind_pgbouncer::<Deadpool>(async |_| {}).await, 0);
+    assert_eq!(failures_behind_pgbouncer::<sqlx_0_8::PgPool>(async |_| {}).await, 0);
+    assert_eq!(failures_behind_pgbouncer::<deadpool_postgres::Pool>(async |_| {}).await, 0);
 }
 
 #[tokio::test]
@@ -237,57 +256,63 @@ async fn diesel_reports_no_success_after_a_cancelled_savepoint() {
     assert_eq!(shop.entries("7").await, 0);
 }
 
-impl Driver for Sqlx {
+impl Driver for sqlx_0_8::PgPool {
     async fn pool(url: &str, size: u32) -> Self {
-        let options = sqlx08::postgres::PgPoolOptions::new().max_connections(size).acquire_timeout(TEST_TIMEOUT);
-        Self(options.connect_lazy(url).unwrap())
+        let options = sqlx_0_8::postgres::PgPoolOptions::new().max_connections(size).acquire_timeout(TEST_TIMEOUT);
+        options.connect_lazy(url).unwrap()
     }
 
     async fn execute_alone(&self, sql: &str) {
-        sqlx08::raw_sql(sql).execute(&self.0).await.unwrap();
+        sqlx_0_8::raw_sql(sql).execute(self).await.unwrap();
     }
 
-    async fn execute(connection: &mut sqlx08::PgConnection, sql: &str) -> bool {
-        sqlx08::query(sql).persistent(false).execute(connection).await.is_ok()
+    async fn execute(connection: &mut sqlx_0_8::PgConnection, sql: &str) -> bool {
+        sqlx_0_8::query(sql).persistent(false).execute(connection).await.is_ok()
     }
 
-    async fn execute_nested(connection: &mut sqlx08::PgConnection, sql: &str, commits: bool) {
+    async fn execute_nested(connection: &mut sqlx_0_8::PgConnection, sql: &str, commits: bool) {
         let mut nested = connection.begin().await.unwrap();
         assert!(Self::execute(&mut nested, sql).await);
         if commits { nested.commit().await.unwrap() } else { nested.rollback().await.unwrap() }
     }
 }
 
-impl Driver for SeaOrm {
-    async fn pool(url: &str, size: u32) -> Self {
-        let mut options = sea_orm::ConnectOptions::new(url);
-        options.max_connections(size).acquire_timeout(TEST_TIMEOUT).connect_timeout(Duration::from_mins(1));
-        Self(sea_orm::Database::connect(options).await.unwrap())
-    }
+macro_rules! sea_orm_driver {
+    ($sea_orm:ident, $pool:ty) => {
+        impl Driver for $pool {
+            async fn pool(url: &str, size: u32) -> Self {
+                let mut options = $sea_orm::ConnectOptions::new(url);
+                options.max_connections(size).acquire_timeout(TEST_TIMEOUT).connect_timeout(Duration::from_mins(1));
+                $sea_orm::Database::connect(options).await.unwrap().into()
+            }
 
-    async fn execute_alone(&self, sql: &str) {
-        self.0.execute_unprepared(sql).await.unwrap();
-    }
+            async fn execute_alone(&self, sql: &str) {
+                self.execute_unprepared(sql).await.unwrap();
+            }
 
-    async fn execute(connection: &mut DatabaseTransaction, sql: &str) -> bool {
-        connection.execute_unprepared(sql).await.is_ok()
-    }
+            async fn execute(connection: &mut $sea_orm::DatabaseTransaction, sql: &str) -> bool {
+                connection.execute_unprepared(sql).await.is_ok()
+            }
 
-    async fn execute_nested(connection: &mut DatabaseTransaction, sql: &str, commits: bool) {
-        let nested = connection.begin().await.unwrap();
-        nested.execute_unprepared(sql).await.unwrap();
-        if commits { nested.commit().await.unwrap() } else { nested.rollback().await.unwrap() }
-    }
+            async fn execute_nested(connection: &mut $sea_orm::DatabaseTransaction, sql: &str, commits: bool) {
+                let nested = $sea_orm::TransactionTrait::begin(&*connection).await.unwrap();
+                nested.execute_unprepared(sql).await.unwrap();
+                if commits { nested.commit().await.unwrap() } else { nested.rollback().await.unwrap() }
+            }
+        }
+    };
 }
+
+sea_orm_driver!(sea_orm_1, Arc<sea_orm_1::DatabaseConnection>);
+sea_orm_driver!(sea_orm, sea_orm::DatabaseConnection);
 
 impl Driver for Diesel {
     async fn pool(url: &str, size: u32) -> Self {
-        let builder = diesel_async::pooled_connection::deadpool::Pool::builder(AsyncDieselConnectionManager::new(url));
-        Self(builder.max_size(size as usize).build().unwrap())
+        Self::builder(AsyncDieselConnectionManager::new(url)).max_size(size as usize).build().unwrap()
     }
 
     async fn execute_alone(&self, sql: &str) {
-        self.0.get().await.unwrap().batch_execute(sql).await.unwrap();
+        self.get().await.unwrap().batch_execute(sql).await.unwrap();
     }
 
     async fn execute(connection: &mut AsyncPgConnection, sql: &str) -> bool {
@@ -303,25 +328,32 @@ impl Driver for Diesel {
     }
 }
 
-impl Driver for Deadpool {
-    async fn pool(url: &str, size: u32) -> Self {
-        let manager = deadpool_postgres::Manager::new(url.parse().unwrap(), tokio_postgres::NoTls);
-        Self(deadpool_postgres::Pool::builder(manager).max_size(size as usize).build().unwrap())
-    }
+macro_rules! deadpool_driver {
+    ($deadpool:ident) => {
+        impl Driver for $deadpool::Pool {
+            async fn pool(url: &str, size: u32) -> Self {
+                let manager = $deadpool::Manager::new(url.parse().unwrap(), tokio_postgres::NoTls);
+                Self::builder(manager).max_size(size as usize).build().unwrap()
+            }
 
-    async fn execute_alone(&self, sql: &str) {
-        self.0.get().await.unwrap().batch_execute(sql).await.unwrap();
-    }
+            async fn execute_alone(&self, sql: &str) {
+                self.get().await.unwrap().batch_execute(sql).await.unwrap();
+            }
 
-    async fn execute(connection: &mut deadpool::Transaction, sql: &str) -> bool {
-        connection.batch_execute(sql).await.is_ok()
-    }
+            async fn execute(connection: &mut Connection<Self>, sql: &str) -> bool {
+                connection.batch_execute(sql).await.is_ok()
+            }
 
-    async fn execute_nested(connection: &mut deadpool::Transaction, sql: &str, commits: bool) {
-        let nested = connection.savepoint(async {
-            connection.batch_execute(sql).await?;
-            if commits { Ok(()) } else { Err(deadpool_postgres::PoolError::Closed) }
-        });
-        assert_eq!(nested.await.is_ok(), commits);
-    }
+            async fn execute_nested(connection: &mut Connection<Self>, sql: &str, commits: bool) {
+                let nested = connection.savepoint(async {
+                    connection.batch_execute(sql).await?;
+                    if commits { Ok(()) } else { Err($deadpool::PoolError::Closed) }
+                });
+                assert_eq!(nested.await.is_ok(), commits);
+            }
+        }
+    };
 }
+
+deadpool_driver!(deadpool_postgres_0_14);
+deadpool_driver!(deadpool_postgres);
