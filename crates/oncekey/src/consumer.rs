@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::database::{Connection, Database};
-use crate::error::Error;
+use crate::error::{Error, UsageKind};
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::scope::{self, Id, Scope};
@@ -23,15 +23,6 @@ const ROUTE: &str = "once";
 
 /// No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
 const SCOPE_PREFIX: &str = "[once] ";
-
-const INVALID_SCOPE: &str = "the scope must have 1 to 248 characters, and no control characters";
-const EMPTY_KEY: &str = "the key must not be empty";
-const INVALID_PAYLOAD: &str = "cannot serialize the payload as JSON, so it cannot be compared with a duplicate's";
-const INVALID_RESULT: &str = "cannot store the closure's result as JSON and read it back; return a simpler value";
-const LARGE_RESULT: &str = "the closure's result exceeds `max_response_size`; return an ID instead of the data";
-const OLD_RESULT: &str = "this key's work has already taken effect, but its stored result does not fit the closure's \
-    type; keep that type compatible for as long as `ttl`";
-const UNKNOWN: &str = "another client left this key with an unknown outcome; resolve it with `oncekey records resolve`";
 
 impl<D: Database> Once<D> {
     /// Calls `work` in a transaction and returns its result, unless the key already has a result. Then it returns that.
@@ -78,7 +69,8 @@ impl<D: Database> Once<D> {
         E: From<Error>,
     {
         let mut operation = Operation::new(self, Arc::from(ROUTE), self.identify(scope, key)?);
-        let json = serde_json::to_vec(&payload).map_err(|error| Error::usage_caused_by(INVALID_PAYLOAD, error))?;
+        let json =
+            serde_json::to_vec(&payload).map_err(|error| Error::usage_caused_by(UsageKind::InvalidPayload, error))?;
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
         let body = Body::unencoded(&json);
         let request = RequestParts { method: &Method::POST, path: "", query: None, headers: &headers, body: &body };
@@ -87,10 +79,10 @@ impl<D: Database> Once<D> {
             ClaimOutcome::Granted(transaction) => transaction,
             ClaimOutcome::Completed(recorded) => {
                 let result = serde_json::from_slice(recorded.body.as_deref().unwrap_or(b"null"));
-                return Ok(result.map_err(|error| Error::usage_caused_by(OLD_RESULT, error))?);
+                return Ok(result.map_err(|error| Error::usage_caused_by(UsageKind::IncompatibleResult, error))?);
             }
             ClaimOutcome::Refused(Code::KeyReused) => return Err(Error::KeyReused.into()),
-            ClaimOutcome::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UNKNOWN).into()),
+            ClaimOutcome::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UsageKind::OutcomeUnknown).into()),
             ClaimOutcome::Refused(_) => return Err(Error::InProgress.into()),
         };
         let (json, result) = match work(&mut transaction).await {
@@ -108,15 +100,15 @@ impl<D: Database> Once<D> {
 
     /// Derives the same identity as `once` in the Python package.
     fn identify(&self, scope: impl Scope, key: impl Id) -> Result<Identity, Error> {
-        let scope = scope::encode(scope).ok_or(Error::usage(INVALID_SCOPE))?;
+        let scope = scope::encode(scope).ok_or(Error::usage(UsageKind::InvalidScope))?;
         let scope = oncekey_core::Scope::new(SCOPE_SOURCE, &format!("{SCOPE_PREFIX}{scope}"));
-        let scope = scope.map_err(|_| Error::usage(INVALID_SCOPE))?;
+        let scope = scope.map_err(|_| Error::usage(UsageKind::InvalidScope))?;
 
         let text = key.to_string();
         // A key that the table cannot store is replaced by its hash. So is one that could imitate such a hash.
         let key = match Key::from_decoded(&text) {
             Ok(key) if !text.starts_with("sha256:") => key,
-            _ if text.is_empty() => return Err(Error::usage(EMPTY_KEY)),
+            _ if text.is_empty() => return Err(Error::usage(UsageKind::EmptyKey)),
             _ => Key::from_decoded(&format!("sha256:text:{}", oncekey_core::Scope::digest(text.as_bytes())))
                 .expect("a hash in hexadecimal is a valid key"),
         };
@@ -126,10 +118,10 @@ impl<D: Database> Once<D> {
     /// Returns the JSON to store, and the result as a duplicate will read it. A result that no duplicate could read
     /// thus fails before the commit.
     fn encode_result<T: Serialize + DeserializeOwned>(&self, result: &T) -> Result<(Vec<u8>, T), Error> {
-        let invalid = |error| Error::usage_caused_by(INVALID_RESULT, error);
+        let invalid = |error| Error::usage_caused_by(UsageKind::InvalidResult, error);
         let json = serde_json::to_vec(result).map_err(invalid)?;
         if json.len() as u64 > self.settings.recording.max_response_size {
-            return Err(Error::usage(LARGE_RESULT));
+            return Err(Error::usage(UsageKind::ResultTooLarge));
         }
         let copy = serde_json::from_slice(&json).map_err(invalid)?;
         Ok((json, copy))

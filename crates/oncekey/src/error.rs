@@ -1,4 +1,4 @@
-//! The library's error, and how it reads those of database libraries.
+//! The library's error, and how it reads those of the drivers.
 
 use crate::database::Database;
 
@@ -26,20 +26,95 @@ pub enum Error {
     Database {
         /// The server's error code, such as `40001` for a serialization failure. It is `None` without an answer.
         sqlstate: Option<String>,
-        /// The database library's error.
+        /// The driver's error.
         source: BoxError,
     },
 
     /// The setup, an argument or the closure has a mistake, such as a missing schema. The transaction is rolled back.
     /// If the closure ended it with a raw `ROLLBACK`, PostgreSQL has committed each later statement by itself.
-    #[error("{message}")]
+    #[error("{kind}")]
     #[non_exhaustive]
     Usage {
-        /// Says what is wrong and how to fix it. It contains no data of a request.
-        message: &'static str,
+        /// Which mistake it is.
+        kind: UsageKind,
         /// The error that revealed the mistake.
         source: Option<BoxError>,
     },
+}
+
+/// The mistake behind an [`Error::Usage`]. Its `Display` output names the fix, and contains no data of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum UsageKind {
+    /// The schema is missing, or older than the library.
+    #[error(
+        "oncekey's schema is missing or outdated; call `Once::install` at startup, or put the statement from \
+         `Once::install_sql` in a migration"
+    )]
+    NotInstalled,
+    /// The schema needs a newer library.
+    #[error("oncekey's schema no longer supports this release of the library; upgrade oncekey")]
+    SchemaTooNew,
+    /// The pool's role lacks a privilege.
+    #[error(
+        "the application's role cannot call oncekey's functions; as their owner, run `GRANT USAGE ON SCHEMA \
+         oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`"
+    )]
+    NotGranted,
+    /// A record or a function in the schema is damaged.
+    #[error("cannot read what oncekey's SQL functions returned; run `oncekey check` on the database")]
+    UnreadableRecord,
+    /// The closure changed the transaction's role, and did not change it back.
+    #[error(
+        "the closure switched to a role that cannot record the response; end it with `SET LOCAL ROLE NONE`, or \
+         with the role that it started with"
+    )]
+    RoleChanged,
+    /// The closure sent a raw `COMMIT` or `ROLLBACK`.
+    #[error(
+        "the closure ended oncekey's transaction; remove its COMMIT or ROLLBACK, because oncekey commits the \
+         writes together with the key"
+    )]
+    TransactionEnded,
+    /// The closure succeeded although one of its statements had failed.
+    #[error(
+        "the closure ignored a database error and returned `Ok`, but that error undid its writes; run a statement \
+         that may fail in a nested transaction (a savepoint), or use ON CONFLICT"
+    )]
+    TransactionAborted,
+    /// The response's status cannot be recorded.
+    #[error("cannot record the response, because its status is not from 200 to 599")]
+    InvalidStatus,
+    /// The response's `Oncekey-Outcome` header is invalid.
+    #[error(
+        "the response's Oncekey-Outcome header must have a single value: completed, failed or released; a \
+         transaction's outcome is never unknown"
+    )]
+    InvalidOutcome,
+    /// The scope is empty, too long or not printable.
+    #[error("the scope must have 1 to 248 characters, and no control characters")]
+    InvalidScope,
+    /// The key is empty.
+    #[error("the key must not be empty")]
+    EmptyKey,
+    /// The payload has no JSON form.
+    #[error("cannot serialize the payload as JSON, so it cannot be compared with a duplicate's")]
+    InvalidPayload,
+    /// The closure's result does not survive a round trip through JSON.
+    #[error("cannot store the closure's result as JSON and read it back; return a simpler value, such as an ID")]
+    InvalidResult,
+    /// The closure's result is too large to store.
+    #[error("the closure's result exceeds `max_response_size`; return an ID instead of the data")]
+    ResultTooLarge,
+    /// The stored result is from a release in which the closure returned another type.
+    #[error(
+        "this key's work has already taken effect, but its stored result does not fit the closure's type; keep \
+         that type compatible for as long as its records last"
+    )]
+    IncompatibleResult,
+    /// An at-most-once client claimed the same key, and never recorded an outcome.
+    #[error("another client left this key with an unknown outcome; resolve it with `oncekey records resolve`")]
+    OutcomeUnknown,
 }
 
 /// The SQLSTATEs, and classes of them, after which the same statements may succeed: a connection exception, a
@@ -52,12 +127,12 @@ impl Error {
         Self::Database { sqlstate: D::sqlstate(&error), source: error.into() }
     }
 
-    pub(crate) const fn usage(message: &'static str) -> Self {
-        Self::Usage { message, source: None }
+    pub(crate) const fn usage(kind: UsageKind) -> Self {
+        Self::Usage { kind, source: None }
     }
 
-    pub(crate) fn usage_caused_by(message: &'static str, source: impl Into<BoxError>) -> Self {
-        Self::Usage { message, source: Some(source.into()) }
+    pub(crate) fn usage_caused_by(kind: UsageKind, source: impl Into<BoxError>) -> Self {
+        Self::Usage { kind, source: Some(source.into()) }
     }
 
     /// Returns whether the database failed in a way that a retry may overcome.

@@ -94,7 +94,7 @@ mod waiters;
 pub use database::{Connection, Database};
 #[cfg(any(feature = "deadpool-postgres-0_14", feature = "deadpool-postgres-0_15"))]
 pub use drivers::deadpool_postgres;
-pub use error::Error;
+pub use error::{Error, UsageKind};
 pub use once::Once;
 pub use scope::{Id, Scope};
 pub use settings::IsolationLevel;

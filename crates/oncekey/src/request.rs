@@ -19,13 +19,13 @@ use oncekey_core::{Identity, Key, KeyFormat, KeySource, OperationId, Problem};
 use tokio::time::Instant;
 
 use crate::database::Database;
-use crate::error::Error;
+use crate::error::{Error, UsageKind};
 use crate::milestones::Milestone;
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::settings::{KEY_HEADER, Settings};
 use crate::settle::{Decision, settle};
-use crate::sql::{ABORTED, NewRecord, Recorded, Statements, TableUse};
+use crate::sql::{NewRecord, Recorded, Statements, TableUse};
 use crate::telemetry::{self, Activity};
 
 const RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -193,7 +193,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         if decision == Decision::Commit {
             match self.commit(transaction, reply).await {
                 // A database error has undone the writes. An error response is still true without them.
-                Err(Error::Usage { message: ABORTED, .. }) if reply.status.as_u16() >= 400 => {}
+                Err(Error::Usage { kind: UsageKind::TransactionAborted, .. }) if reply.status.as_u16() >= 400 => {}
                 result => return result.map_err(|error| self.fail_to_commit(&error)),
             }
         } else {

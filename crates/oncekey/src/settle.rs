@@ -4,10 +4,7 @@ use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{RecordingPolicy, ResponseClass};
 
-use crate::error::Error;
-
-const INVALID_OUTCOME: &str = "the response's Oncekey-Outcome header must have a single value: completed, failed or \
-    released; a transaction's outcome is never unknown";
+use crate::error::{Error, UsageKind};
 
 /// What follows a handler's response. The writes never commit without a record, because a retry would repeat them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +27,7 @@ pub(crate) fn settle(
     let (is_final, keeps_writes) = match policy.declared_class(headers) {
         Ok(Some(ResponseClass::Completed)) => (true, true),
         Ok(Some(ResponseClass::Failed | ResponseClass::Released)) => (false, false),
-        Ok(Some(ResponseClass::Unknown)) | Err(_) => return Err(Error::usage(INVALID_OUTCOME)),
+        Ok(Some(ResponseClass::Unknown)) | Err(_) => return Err(Error::usage(UsageKind::InvalidOutcome)),
         Ok(None) => {
             let is_final = status.as_u16() < 500
                 && !policy.is_payment_challenge(status, headers)

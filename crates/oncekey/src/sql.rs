@@ -18,27 +18,13 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::database::{self, Database};
-use crate::error::Error;
+use crate::error::{Error, UsageKind};
 use crate::settings::{IsolationLevel, Settings};
 
 /// The most records that one transaction of a sweep deletes.
 pub(crate) const SWEEP_BATCH: u64 = 1000;
 
 const MAX_LABEL_LENGTH: usize = 1024;
-
-const NOT_INSTALLED: &str = "oncekey's schema is missing or outdated; call `Once::install` at startup, or put the \
-    statement from `Once::install_sql` in a migration";
-const TOO_NEW: &str = "oncekey's schema no longer supports this release of the library; upgrade oncekey";
-const NOT_GRANTED: &str = "the application's role cannot call oncekey's functions; as their owner, run \
-    `GRANT USAGE ON SCHEMA oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`";
-const ROLE_CHANGED: &str = "the closure switched to a role that cannot record the response; end it with `SET LOCAL \
-    ROLE NONE`, or with the role that it started with";
-const INVALID_STATUS: &str = "cannot record the response, because its status is not from 200 to 599";
-const UNREADABLE: &str = "cannot read what oncekey's SQL functions returned; run `oncekey check` on the database";
-const ENDED: &str = "the closure ended oncekey's transaction; remove its COMMIT or ROLLBACK, because oncekey \
-    commits the writes together with the key";
-pub(crate) const ABORTED: &str = "the closure ignored a database error and returned `Ok`, but that error undid its \
-    writes; run a statement that may fail in a nested transaction (a savepoint), or use ON CONFLICT";
 
 /// Returns the schema's version, the oldest version that it supports, and whether the role may reserve keys.
 const INSPECT: &str = "
@@ -231,9 +217,9 @@ impl Statements {
         let (version, oldest_supported, may_reserve): (u32, u32, bool) =
             parse(&call::<D>(transaction, &self.inspect, &[]).await?)?;
         if version < VERSION {
-            Err(Error::usage(NOT_INSTALLED))
+            Err(Error::usage(UsageKind::NotInstalled))
         } else if oldest_supported > VERSION {
-            Err(Error::usage(TOO_NEW))
+            Err(Error::usage(UsageKind::SchemaTooNew))
         } else {
             Ok(may_reserve)
         }
@@ -260,7 +246,7 @@ impl Statements {
         if row.result == "claimed" {
             return Ok(None);
         }
-        decode_found(row, body).map(Some).ok_or(Error::usage(UNREADABLE))
+        decode_found(row, body).map(Some).ok_or(Error::usage(UsageKind::UnreadableRecord))
     }
 
     /// Records a response. `reservation` is given if the key was reserved instead of claimed. Fails unless the
@@ -275,7 +261,7 @@ impl Statements {
         let body = match record.status.as_u16() {
             204 | 304 => Some(&[][..]),
             200..600 => record.body,
-            _ => return Err(Error::usage(INVALID_STATUS)),
+            _ => return Err(Error::usage(UsageKind::InvalidStatus)),
         };
         let has_body: &[u8] = if body.is_some() { b"1" } else { b"" };
         let (status, header_lines) = (record.status.as_str().as_bytes(), record.header_lines.as_bytes());
@@ -286,10 +272,12 @@ impl Statements {
         };
         match result {
             Ok(is_current) if is_true(&is_current) => Ok(()),
-            Ok(_) => Err(Error::usage(ENDED)),
+            Ok(_) => Err(Error::usage(UsageKind::TransactionEnded)),
             // The claim had the privileges, so the role has changed since, as for row-level security. A grant would
             // let that role read the records of every scope.
-            Err(Error::Usage { message: NOT_GRANTED, source }) => Err(Error::Usage { message: ROLE_CHANGED, source }),
+            Err(Error::Usage { kind: UsageKind::NotGranted, source }) => {
+                Err(Error::Usage { kind: UsageKind::RoleChanged, source })
+            }
             Err(error) => Err(error),
         }
     }
@@ -319,13 +307,13 @@ async fn call<D: Database>(transaction: &mut D::Transaction, sql: &str, params: 
     let result = D::query(transaction, sql, params).await;
     result.map(Option::unwrap_or_default).map_err(|error| match D::sqlstate(&error).as_deref() {
         // `invalid_schema_name` and `undefined_function`
-        Some("3F000" | "42883") => Error::usage_caused_by(NOT_INSTALLED, error),
+        Some("3F000" | "42883") => Error::usage_caused_by(UsageKind::NotInstalled, error),
         // `insufficient_privilege`
-        Some("42501") => Error::usage_caused_by(NOT_GRANTED, error),
+        Some("42501") => Error::usage_caused_by(UsageKind::NotGranted, error),
         // `in_failed_sql_transaction`
-        Some("25P02") => Error::usage(ABORTED),
+        Some("25P02") => Error::usage(UsageKind::TransactionAborted),
         // `invalid_cursor_name`, because the cursor of a reservation has ended with its transaction
-        Some("34000") => Error::usage(ENDED),
+        Some("34000") => Error::usage(UsageKind::TransactionEnded),
         _ => Error::database::<D>(error),
     })
 }
@@ -343,7 +331,7 @@ fn is_true(value: &[u8]) -> bool {
 }
 
 fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Error> {
-    serde_json::from_slice(json).map_err(|error| Error::usage_caused_by(UNREADABLE, error))
+    serde_json::from_slice(json).map_err(|error| Error::usage_caused_by(UsageKind::UnreadableRecord, error))
 }
 
 /// The JSON line in the result of a claim.

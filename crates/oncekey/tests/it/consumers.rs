@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use oncekey::UsageKind::{EmptyKey, InvalidResult, ResultTooLarge};
 use oncekey::{Error, Id, Once};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -40,9 +41,9 @@ async fn error_or_unstorable_result_commits_nothing_and_frees_the_key() {
     let shop = Shop::open().await;
     let once = shop.once().await.max_response_size(10);
     assert!(matches!(consume::<()>(&once, 7, (), Err(Error::KeyReused)).await, Err(Error::KeyReused)));
-    assert!(matches!(consume(&once, 7, (), Ok(f64::NAN)).await, Err(Error::Usage { .. })));
-    assert!(matches!(consume(&once, 7, (), Ok("a".repeat(9))).await, Err(Error::Usage { .. })));
-    assert!(matches!(consume(&once, "", (), Ok(())).await, Err(Error::Usage { .. })));
+    assert!(matches!(consume(&once, 7, (), Ok(f64::NAN)).await, Err(Error::Usage { kind: InvalidResult, .. })));
+    assert!(matches!(consume(&once, 7, (), Ok("a".repeat(9))).await, Err(Error::Usage { kind: ResultTooLarge, .. })));
+    assert!(matches!(consume(&once, "", (), Ok(())).await, Err(Error::Usage { kind: EmptyKey, .. })));
     assert_eq!(shop.entries("invoice").await, 0);
     consume(&once, 7, (), Ok(())).await.unwrap();
     assert_eq!(shop.entries("invoice").await, 1);
