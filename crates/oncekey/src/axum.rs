@@ -82,13 +82,14 @@ impl<S: Send + Sync, T: FromRequest<S>> FromRequest<S> for Idempotent<T> {
         let mut request = Request {
             route: head.extensions.get().map_or("*", MatchedPath::as_str).into(),
             method: head.method.clone(),
-            // A nested router removes its prefix from the URI, which would make different requests look equal.
+            // Use the URI that the client sent. A nested router removes its prefix, which would make different
+            // requests look equal.
             uri: head.extensions.get().map_or(&head.uri, |OriginalUri(uri)| uri).clone(),
             headers: head.headers.clone(),
             body: Bytes::new(),
         };
 
-        // `Bytes` finds the application's `DefaultBodyLimit` in the extensions.
+        // Read the body with a copy of the extensions, where `Bytes` finds the application's `DefaultBodyLimit`.
         let mut unread = axum::extract::Request::new(body);
         unread.extensions_mut().clone_from(&head.extensions);
         request.body = Bytes::from_request(unread, state).await.map_err(|rejection| {

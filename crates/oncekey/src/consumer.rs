@@ -21,7 +21,8 @@ use crate::sql::NewRecord;
 /// The route that operators see in records and metrics.
 const ROUTE: &str = "once";
 
-/// No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+/// Starts every consumer's scope, to keep its keys apart from those of requests. A request's scope cannot start like
+/// this, because it is a JSON array if it starts with a bracket.
 const SCOPE_PREFIX: &str = "[once] ";
 
 impl<D: Database> Once<D> {
@@ -88,7 +89,7 @@ impl<D: Database> Once<D> {
         let (json, result) = match work(&mut transaction).await {
             Ok(result) => self.encode_result(&result)?,
             Err(error) => {
-                // If this fails, the connection is lost, which rolls back too.
+                // Ignore a failed rollback. It means that the connection is lost, which rolls back too.
                 _ = D::rollback(transaction).await;
                 return Err(error);
             }
@@ -105,7 +106,7 @@ impl<D: Database> Once<D> {
         let scope = scope.map_err(|_| Error::usage(UsageKind::InvalidScope))?;
 
         let text = key.to_string();
-        // A key that the table cannot store is replaced by its hash. So is one that could imitate such a hash.
+        // Replace the key by its hash if the table cannot store it, or if it could be mistaken for another key's hash.
         let key = match Key::from_decoded(&text) {
             Ok(key) if !text.starts_with("sha256:") => key,
             _ if text.is_empty() => return Err(Error::usage(UsageKind::EmptyKey)),

@@ -68,7 +68,7 @@
 //! None is on by default. The library needs a Tokio runtime. It logs with `tracing`, and reports to the `metrics`
 //! recorder if you install one.
 
-// Without a framework, nothing calls the code for requests.
+// Allow dead code if no framework is enabled, because nothing calls the code for requests then.
 #![cfg_attr(not(any(feature = "axum", feature = "actix-web")), allow(dead_code))]
 
 #[cfg(feature = "actix-web")]

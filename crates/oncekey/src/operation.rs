@@ -39,9 +39,9 @@ pub(crate) struct Operation<'a, D> {
     once: &'a Once<D>,
     route: Arc<str>,
     pub(crate) identity: Identity,
-    /// Set if the key is only reserved, so that its record has yet to be inserted.
+    /// The request's part of the record that `commit` must insert, if the key is reserved instead of claimed.
     reservation: Option<Origin>,
-    /// The label with which the call counts if it ends now.
+    /// The `outcome` label that the call gets in `oncekey_requests_total` if it ends now.
     pub(crate) outcome: &'static str,
 }
 
@@ -67,14 +67,16 @@ impl<'a, D: Database> Operation<'a, D> {
                 self.outcome = "failed";
                 return Ok(ClaimOutcome::Granted(transaction));
             };
-            // Nothing was written. Before a replay, this commit waits for the synchronous standbys.
+            // End the transaction with a commit instead of a rollback. Only a commit waits until the synchronous
+            // standbys have the record, which a failover could otherwise undo after its replay.
             D::commit(transaction).await.map_err(Error::database::<D>)?;
             match found {
                 Found::Completed(recorded) => {
                     self.outcome = if is_first { "replayed" } else { "waited" };
                     return Ok(ClaimOutcome::Completed(recorded));
                 }
-                // The settings have changed since the first request, so compare as that did (protocol rule F9).
+                // Hash the request again with the record's recipe. Otherwise a change of the settings would make a retry
+                // look like a different request (protocol rule F9).
                 Found::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
                     fingerprint = Fingerprint::compute(request, &recipe);
                 }

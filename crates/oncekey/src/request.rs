@@ -56,7 +56,7 @@ impl Request {
 
     fn problem_response(&self, problem: &Problem) -> Substitute {
         telemetry::problems(&self.route, problem.code).increment(1);
-        // A client could take the gateway's default, 202, for the handler's success.
+        // Answer `in-progress` with 409. A client could take the gateway's default, 202, for the handler's success.
         let mut format = ProblemFormat::default();
         format.in_progress = StatusCode::CONFLICT;
         let mut response = problem.response(&format, Some(RETRY_AFTER));
@@ -71,7 +71,7 @@ impl Request {
         if self.method.is_safe() {
             return Ok(None);
         }
-        // The limit on the body applies only if oncekey reads it, so it spares a request without a key.
+        // Decode the body only if the key is in it. Otherwise the size limit would also refuse requests without a key.
         let is_in_body = settings.key_from.iter().any(KeySource::is_in_body);
         let body = if is_in_body { self.decode_body(settings)? } else { Body::unencoded(&[]) };
         let Some(key) = Key::from_sources(&settings.key_from, &self.parts(&body), KeyFormat::Any)? else {
@@ -127,7 +127,7 @@ pub(crate) struct Attempt<'a, D> {
     request: Request,
     /// `None` if the request has no key, and so gets a plain transaction.
     operation: Option<Operation<'a, D>>,
-    /// Exists while the handler runs for a key.
+    /// Counts the request as a running execution in the metrics, if it has a key.
     execution: Option<Activity>,
     claim_time: Duration,
 }
@@ -192,20 +192,21 @@ impl<'a, D: Database> Attempt<'a, D> {
         let decision = decision.map_err(|error| self.fail(&error, None))?;
         if decision == Decision::Commit {
             match self.commit(transaction, reply).await {
-                // A database error has undone the writes. An error response is still true without them.
+                // Record an error response by itself if a failed statement has undone the writes. Unlike a success, it
+                // is still true without them.
                 Err(Error::Usage { kind: UsageKind::TransactionAborted, .. }) if reply.status.as_u16() >= 400 => {}
                 result => return result.map_err(|error| self.fail_to_commit(&error)),
             }
         } else {
             self.warn_of_lost_writes(&mut transaction, reply).await;
-            // If this fails, the connection is lost, which rolls back too.
+            // Ignore a failed rollback. It means that the connection is lost, which rolls back too.
             _ = D::rollback(transaction).await;
         }
         if decision == Decision::Release || self.operation.is_none() {
             return Ok(());
         }
-        // The rollback has freed the key. If a duplicate has taken it since, this request gets that one's outcome, so
-        // that one key never has two.
+        // Claim the key again to record the error, because the rollback has freed it. If a duplicate has taken the key
+        // since, this request gets the duplicate's outcome, so that one key never has two.
         let transaction = self.claim().await?;
         self.record_and_commit(transaction, reply).await.map_err(|error| self.fail_to_commit(&error))
     }
@@ -216,7 +217,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         if self.once.shared.milestones.reach(route, method, Milestone::SuccessChecked)
             && self.once.sql.table_use::<D>(&mut transaction).await? == TableUse::None
         {
-            // An error would be worse: each retry would then repeat a write that went through the pool.
+            // Only warn. If the request failed instead, each retry would repeat a write that went through the pool.
             tracing::warn!(
                 %method, %route,
                 "the route succeeded, but its transaction used no table; if it writes through the pool, use the \
@@ -280,7 +281,8 @@ impl<'a, D: Database> Attempt<'a, D> {
         response
     }
 
-    /// The commit may have succeeded without an answer. Only a request with a key can then be told to retry.
+    /// Returns the response for a failed commit. It advises a retry only if the request has a key, because the commit
+    /// may have succeeded without an answer.
     fn fail_to_commit(&mut self, error: &Error) -> Substitute {
         let detail = "The result of this request could not be confirmed; retry shortly with the same key.";
         let problem = self.operation.is_some().then(|| Problem::with_detail(Code::StoreUnavailable, detail));
@@ -298,7 +300,8 @@ impl<'a, D: Database> Attempt<'a, D> {
                 counter!("oncekey_store_errors_total").increment(1);
                 self.reject(problem)
             }
-            // The message is fixed text that names the fix. The database's own error goes only to the log.
+            // Send the error's fixed message, which names the fix. The database's own error may contain data, so it
+            // goes only to the log.
             _ => {
                 let mut response = Response::new(Bytes::from(error.to_string()));
                 *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;

@@ -21,7 +21,7 @@ pub enum IsolationLevel {
     Serializable,
 }
 
-/// The methods of `Once` that set these fields describe them.
+/// The settings of a `Once`. Each is described at the method of `Once` that sets it.
 #[derive(Clone, Debug)]
 pub(crate) struct Settings {
     pub(crate) schema: Schema,

@@ -17,7 +17,8 @@ pub(crate) enum Decision {
     Release,
 }
 
-/// `is_ok` tells whether the handler returned the response as `Ok`. Fails if `Oncekey-Outcome` is invalid.
+/// Decides what follows a response, or fails if its `Oncekey-Outcome` is invalid. `is_ok` tells whether the handler
+/// returned the response as `Ok`.
 pub(crate) fn settle(
     policy: &RecordingPolicy,
     status: StatusCode,

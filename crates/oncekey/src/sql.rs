@@ -35,8 +35,9 @@ const INSPECT: &str = "
             AND has_sequence_privilege('oncekey.idempotency_claims', 'USAGE')
     )::text, 'UTF8') AS result";
 
-/// Takes the operation ID. It takes the same locks as `oncekey._insert_claim`: one that keeps other transactions from
-/// claiming the key, and one from which the gauges read the claim's age.
+/// Reserves the key whose operation ID is `$1`, and returns whether it could. It takes the same locks as
+/// `oncekey._insert_claim`: one that keeps other transactions from claiming the key, and one from which the gauges read
+/// the claim's age.
 const RESERVE: &str = "
     SELECT boolsend(CASE
         WHEN current_setting('transaction_isolation') <> 'read committed' THEN false
@@ -48,7 +49,8 @@ const RESERVE: &str = "
         ) IS NOT NULL
     END) AS result";
 
-/// Takes the parameters of [`COMPLETE`] and then those of [`CLAIM`], and inserts the row that those two would leave.
+/// Inserts the record of a reserved key, as [`CLAIM`] and [`COMPLETE`] would leave it. The parameters are those of
+/// `COMPLETE`, followed by those of `CLAIM`.
 const INSERT: &str = "
     INSERT INTO oncekey.idempotency_keys (
         id, response_status, response_head, response_body,
@@ -66,7 +68,7 @@ const INSERT: &str = "
         uuid_send('00000000-0000-0000-0000-000000000000'), 1, true, 'completed', '{namespace}', 'sql'
     ) RETURNING boolsend(oncekey._end_reservation() AND oncekey._commit_durably()) AS result";
 
-/// Takes the values of an [`Origin`], and returns a line of JSON followed by the recorded body.
+/// Claims the key of an [`Origin`], and returns a line of JSON followed by the recorded body.
 ///
 /// `confirm` makes the commit before a replay wait for the synchronous standbys. A failover could otherwise undo the
 /// replayed operation.
@@ -81,8 +83,8 @@ const CLAIM: &str = "
         convert_from($5, 'UTF8'), convert_from($6, 'UTF8'), convert_from($7, 'UTF8'), '{idle_timeout} ms'
     )";
 
-/// Takes the operation ID, the status, the header lines, a flag and the body. No parameter can be null, so an empty
-/// flag marks a body that is not stored.
+/// Adds a response to a claim. The parameters are the operation ID, the status, the header lines, a flag and the body.
+/// An empty flag marks a body that is not stored, because no parameter can be null.
 const COMPLETE: &str = "
     SELECT boolsend(oncekey._complete_raw(
         encode($1, 'hex')::uuid, NULL, convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8'),
@@ -106,7 +108,7 @@ const STATS: &str =
 pub(crate) struct Origin([Vec<u8>; 7]);
 
 impl Origin {
-    /// `labels` are the route, the method and the path that operators see.
+    /// Encodes a request. `labels` are the route, the method and the path that operators see.
     pub(crate) fn new(identity: &Identity, fingerprint: &Fingerprint, labels: [&str; 3]) -> Self {
         let [route, method, path] = labels.map(|label| label[..label.floor_char_boundary(MAX_LABEL_LENGTH)].into());
         let (scope, key) = (identity.scope().value().into(), identity.key().as_str().into());
@@ -179,7 +181,8 @@ pub(crate) struct Statements {
 
 impl Statements {
     pub(crate) fn new(settings: &Settings) -> Self {
-        // The names go in after `qualify`, which would rewrite a namespace such as `oncekey.eu`. Neither needs quoting.
+        // Insert the schema and the namespace after `qualify`, which would rewrite a namespace such as `oncekey.eu`.
+        // Their types allow no character that needs quoting.
         let statement = |text: &str| {
             let text = settings.schema.qualify(text).replace("{schema}", &settings.schema.to_string());
             let text = text.replace("{ttl}", &settings.ttl.as_millis().to_string());
@@ -273,8 +276,8 @@ impl Statements {
         match result {
             Ok(is_current) if is_true(&is_current) => Ok(()),
             Ok(_) => Err(Error::usage(UsageKind::TransactionEnded)),
-            // The claim had the privileges, so the role has changed since, as for row-level security. A grant would
-            // let that role read the records of every scope.
+            // Report a missing privilege as a changed role, because the claim still had the privilege. Advising a grant
+            // would let the new role, such as one for row-level security, read the records of every scope.
             Err(Error::Usage { kind: UsageKind::NotGranted, source }) => {
                 Err(Error::Usage { kind: UsageKind::RoleChanged, source })
             }

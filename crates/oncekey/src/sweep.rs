@@ -33,7 +33,8 @@ impl Sweeper {
     pub(crate) fn note_claim<D: Database>(&self, database: &Arc<D>, sql: &Arc<Statements>, interval: Duration) {
         let mut state = self.0.lock();
         state.has_new_claims = true;
-        // A task also ends with its runtime, of which tests and actix-web have several.
+        // Start a task unless one is still running. The last one may have ended together with its runtime, because
+        // tests and actix-web have several runtimes.
         if state.task.as_ref().is_none_or(JoinHandle::is_finished) {
             state.has_new_claims = false;
             let task = sweep_until_idle(Arc::downgrade(&self.0), Arc::clone(database), Arc::clone(sql), interval);
@@ -58,7 +59,7 @@ async fn sweep_until_idle<D: Database>(
                 publish(&figures);
                 figures.open_claims > 0.0
             }
-            // Above READ COMMITTED, the sweeps of two processes can conflict. The other one did the work.
+            // Do not report a conflict. Above READ COMMITTED, it means that another process has swept the same records.
             Err(error) if error.is_conflict() => true,
             Err(error) => {
                 tracing::warn!(error = &error as &dyn std::error::Error, "cannot delete expired records");

@@ -19,7 +19,7 @@ pub(crate) struct Place<'a> {
 }
 
 impl Waiters {
-    /// Returns `None` at a limit.
+    /// Counts a duplicate as waiting, or returns `None` if that would exceed a limit.
     pub(crate) fn join(&self, identity: &Identity) -> Option<Place<'_>> {
         let mut waiting = self.0.lock();
         let in_scope = waiting.iter().filter(|other| other.scope() == identity.scope()).count();

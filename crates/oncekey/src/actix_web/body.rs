@@ -59,7 +59,8 @@ impl BodyCopy {
         .await;
         let mut state = self.0.borrow_mut();
         let body = state.copy.take()?.freeze();
-        // An extractor such as `web::Payload` reads only inside the handler, and must still get everything.
+        // Keep the bytes that the extractor has not seen. One such as `web::Payload` reads only inside the handler, and
+        // would otherwise miss them.
         state.unread = body.slice(already_read..);
         (!state.has_failed).then_some(body)
     }
