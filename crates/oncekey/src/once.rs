@@ -5,6 +5,8 @@ use std::str::FromStr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use http::StatusCode;
+
 use crate::database::{self, Database};
 use crate::error::Error;
 use crate::milestones::Milestones;
@@ -131,6 +133,20 @@ impl<D: Database> Once<D> {
     /// [`Error::InProgress`]. It holds no connection meanwhile. The default is 10 seconds, and zero means no wait.
     pub fn duplicate_wait(self, wait: Duration) -> Self {
         self.change(|settings| settings.duplicate_wait = wait)
+    }
+
+    /// Sets the status of the problem `in-progress`: 202, 409, 423, 425 or 503. The default is 409.
+    ///
+    /// Choose 503 if your clients use a retry library, because most of those give up after a 409.
+    ///
+    /// # Panics
+    ///
+    /// For any other status.
+    pub fn in_progress_status(self, status: u16) -> Self {
+        const ALLOWED: [u16; 5] = [202, 409, 423, 425, 503];
+        assert!(ALLOWED.contains(&status), "oncekey: in_progress_status must be one of {ALLOWED:?}, not {status}");
+        let status = StatusCode::from_u16(status).expect("the allowed statuses are valid");
+        self.change(|settings| settings.in_progress_status = status)
     }
 
     /// Sets how long the transaction may be idle between two statements before PostgreSQL ends it.

@@ -51,15 +51,12 @@ impl Request {
     /// Returns the response for a request that is refused before its key is known.
     pub(crate) fn reject(&self, problem: &Problem) -> Substitute {
         telemetry::count_request(&self.route, telemetry::problem_outcome(problem.code));
-        self.problem_response(problem)
+        self.problem_response(problem, &ProblemFormat::default())
     }
 
-    fn problem_response(&self, problem: &Problem) -> Substitute {
+    fn problem_response(&self, problem: &Problem, format: &ProblemFormat) -> Substitute {
         telemetry::problems(&self.route, problem.code).increment(1);
-        // Answer `in-progress` with 409. A client could take the gateway's default, 202, for the handler's success.
-        let mut format = ProblemFormat::default();
-        format.in_progress = StatusCode::CONFLICT;
-        let mut response = problem.response(&format, Some(RETRY_AFTER));
+        let mut response = problem.response(format, Some(RETRY_AFTER));
         if is_navigation(&self.headers) {
             problem.show_as_page(&mut response, Bytes::from);
         }
@@ -276,7 +273,9 @@ impl<'a, D: Database> Attempt<'a, D> {
             operation.outcome = telemetry::problem_outcome(problem.code);
         }
         problem.operation_id = self.operation_id();
-        let mut response = self.request.problem_response(&problem);
+        let mut format = ProblemFormat::default();
+        format.in_progress = self.once.settings.in_progress_status;
+        let mut response = self.request.problem_response(&problem, &format);
         self.echo_key(response.headers_mut());
         response
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use http::HeaderName;
+use http::{HeaderName, StatusCode};
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::sql::Schema;
 use oncekey_core::{KeySource, Namespace, Recipe};
@@ -34,6 +34,7 @@ pub(crate) struct Settings {
     pub(crate) isolation_level: Option<IsolationLevel>,
     pub(crate) ttl: Duration,
     pub(crate) duplicate_wait: Duration,
+    pub(crate) in_progress_status: StatusCode,
     pub(crate) idle_timeout: Duration,
     pub(crate) sweep_interval: Duration,
 }
@@ -53,6 +54,7 @@ impl Default for Settings {
             isolation_level: None,
             ttl: Duration::from_hours(48),
             duplicate_wait: Duration::from_secs(10),
+            in_progress_status: StatusCode::CONFLICT,
             idle_timeout: Duration::from_mins(10),
             sweep_interval: Duration::from_secs(30),
         }

@@ -79,3 +79,16 @@ async fn waiter_over_the_limit_is_refused_and_cancelled_waiters_leave() {
     };
     while_held(&shop, &once, "wait", flood).await;
 }
+
+#[tokio::test]
+async fn status_of_in_progress_can_be_chosen() {
+    let shop = Shop::open().await;
+    let once = shop.once().await.duplicate_wait(Duration::ZERO).in_progress_status(503);
+    let gate = shop.close_gate().await;
+    tokio::join!(send(&once, "k", "wait"), async {
+        shop.wait_at_gate(1).await;
+        let duplicate = send(&once, "k", "wait").await;
+        assert_eq!((duplicate.summary().as_str(), duplicate.header("retry-after")), ("503 in-progress", Some("2")));
+        drop(gate);
+    });
+}

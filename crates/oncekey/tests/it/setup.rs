@@ -115,11 +115,12 @@ async fn closure_that_switches_its_role_is_told_to_switch_back() {
 async fn invalid_setting_panics_with_its_name_and_value() {
     type Change = fn(Once<PgPool>) -> Once<PgPool>;
     let once = Once::new(PgPool::pool("postgres://127.0.0.1:9/none", 1).await);
-    let changes: [(Change, &str); 6] = [
+    let changes: [(Change, &str); 7] = [
         (|once| once.key_from(["cookie:a"]), r#"key_from cannot be "cookie:a": it must be `body` or start with"#),
         (|once| once.fingerprint_ignore(["at"]), r#"fingerprint_ignore cannot be "at""#),
         (|once| once.namespace("a'b"), r#"namespace cannot be "a'b""#),
         (|once| once.schema("A"), r#"schema cannot be "A""#),
+        (|once| once.in_progress_status(200), "in_progress_status must be one of [202, 409, 423, 425, 503], not 200"),
         (|once| once.ttl(Duration::ZERO), "ttl must be 1 millisecond to 36000 days, not 0ns"),
         (|once| once.idle_timeout(Duration::MAX), "idle_timeout must be 1 millisecond to 24 days"),
     ];
