@@ -70,13 +70,18 @@ async fn results_are_the_same_where_a_key_cannot_be_reserved() {
 
 #[tokio::test]
 async fn reserved_key_gets_the_same_record_as_a_claimed_one() {
+    // The times are compared with each other, because they differ between records.
     const RECORDS: &str = "(
-        SELECT DISTINCT to_jsonb(k) - '{id,claim_no,token,scope,created_at,started_at,deadline,completed_at,expires_at}'::text[]
-        FROM oncekey.idempotency_keys AS k
-        WHERE expires_at - completed_at BETWEEN '48 hours' AND '48 hours 1 second' AND created_at = deadline
-    ) AS records";
+        SELECT FROM oncekey.idempotency_keys AS k
+        WHERE expires_at - completed_at BETWEEN '48 hours' AND '48 hours 1 second'
+            AND created_at = started_at AND created_at = deadline AND created_at > now() - interval '10 minutes'
+            AND created_at < completed_at AND completed_at < now()
+            AND id = oncekey._operation_id(namespace, scope, idempotency_key) AND length(token) = 16 AND claim_no > 0
+        GROUP BY to_jsonb(k) - '{id,claim_no,token,scope,created_at,started_at,deadline,completed_at,expires_at}'::text[]
+        HAVING array_agg(scope ORDER BY claim_no) = '{reserved,claimed}'
+    ) AS equal_pairs";
     let shop = Shop::open().await;
-    let reserving = shop.once().await;
+    let reserving = shop.once().await.namespace("shop").fingerprint_ignore(["/at"]);
     let claiming = reserving.clone().isolation_level(IsolationLevel::RepeatableRead);
     for (scope, once, reservations) in [("reserved", &reserving, 1), ("claimed", &claiming, 0)] {
         for (key, steps) in [("a", "header X-Tag:é, large"), ("b", "return 204"), ("c", "stream"), ("d", "empty")] {
@@ -87,7 +92,31 @@ async fn reserved_key_gets_the_same_record_as_a_claimed_one() {
         handle(&once.clone().namespace("cursors").ttl(Duration::from_hours(1)), scope, post("e", script)).await;
         assert_eq!(shop.entries(scope).await, reservations);
     }
-    assert_eq!((shop.count("oncekey.idempotency_keys").await, shop.count(RECORDS).await), (10, 4));
+    assert_eq!(shop.count(RECORDS).await, 4);
+    for column in ["token", "claim_no"] {
+        assert_eq!(shop.count(&format!("(SELECT DISTINCT {column} FROM oncekey.idempotency_keys) AS k")).await, 10);
+    }
+    let one_hour = "expires_at - completed_at BETWEEN '1 hour' AND '1 hour 1 second' AND ttl_micros = 3600e6";
+    assert_eq!(shop.count(&format!("oncekey.idempotency_keys WHERE {one_hour}")).await, 2);
+}
+
+#[tokio::test]
+async fn transaction_commits_durably_and_has_the_idle_timeout() {
+    let shop = Shop::open().await;
+    shop.execute(&format!("ALTER DATABASE {} SET synchronous_commit = off", shop.name)).await;
+    shop.execute(
+        "CREATE TABLE commits (durability text, idle_timeout text); \
+         CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO commits VALUES ( \
+            current_setting('synchronous_commit'), current_setting('idle_in_transaction_session_timeout') \
+         ); RETURN NULL; END $$; \
+         CREATE CONSTRAINT TRIGGER note AFTER INSERT ON entries DEFERRABLE INITIALLY DEFERRED \
+            FOR EACH ROW EXECUTE FUNCTION note()",
+    )
+    .await;
+    let once = shop.once().await.idle_timeout(Duration::from_mins(7));
+    send(&once, "reserved", "insert a").await;
+    send(&once.isolation_level(IsolationLevel::RepeatableRead), "claimed", "insert a").await;
+    assert_eq!(shop.count("commits WHERE durability = 'on' AND idle_timeout = '7min'").await, 2);
 }
 
 #[tokio::test]
