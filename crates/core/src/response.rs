@@ -199,6 +199,7 @@ fn is_reserved(name: &HeaderName) -> bool {
             | "oncekey-redirected"
             | "oncekey-request-digest"
             | "oncekey-unguarded"
+            | "oncekey-value"
     )
 }
 

@@ -8,16 +8,21 @@ use std::pin::Pin;
 
 use actix_web::body::{BodySize, MessageBody as _, to_bytes};
 use actix_web::dev::Payload;
-use actix_web::error::{ErrorBadRequest, ErrorInternalServerError};
+use actix_web::error::ErrorBadRequest;
 use actix_web::http::{StatusCode, header};
 use actix_web::{FromRequest, HttpRequest, HttpResponse, Responder};
 use bytes::Bytes;
 use oncekey_core::Problem;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use self::body::BodyCopy;
+use crate::attempt::Attempt;
 use crate::database::{Connection, Database};
+use crate::error::{Error, UsageKind};
 use crate::once::Once;
-use crate::request::{Attempt, Reply, Request, Substitute};
+use crate::reply::{FrameworkResponse, Reply};
+use crate::request::{Request, Substitute};
 use crate::scope::{self, Scope};
 
 /// A request that takes effect once for each `Idempotency-Key`. It wraps the extractor of the body, such as
@@ -47,7 +52,7 @@ use crate::scope::{self, Scope};
 /// }
 /// # let _ = web::post().to(create_order);
 /// ```
-#[must_use = "the request is protected only inside `run`"]
+#[must_use = "the request is protected only inside `run` or `run_then`"]
 pub struct Idempotent<T = ()> {
     original: HttpRequest,
     request: Request,
@@ -62,6 +67,19 @@ impl<T> Idempotent<T> {
     /// Write the closure as `async |tx, payload| { … }`, and name its error type. It runs in the caller's task, at most
     /// once for each call. [The crate's documentation](crate#what-commits) says which results commit.
     ///
+    /// Nothing commits before the closure has returned, even if it commits a nested transaction. So a job that it spawns
+    /// may not find its rows:
+    ///
+    /// ```text
+    /// request.run(&once, user.id, async |tx, order| {
+    ///     let id = orders::create(tx, &order).await?; // Its `commit` only ends a savepoint.
+    ///     worker.notify_one();                        // Wrong: the worker cannot see the order yet.
+    ///     Ok(Json(id))
+    /// })
+    /// ```
+    ///
+    /// Move such work, and any call to a payment provider, to the second closure of [`run_then`](Self::run_then).
+    ///
     /// # Cancel safety
     ///
     /// Dropping the future rolls back and frees the key, unless the commit has already been sent. A retry is safe
@@ -72,37 +90,98 @@ impl<T> Idempotent<T> {
         scope: impl Scope,
         handler: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<R, E>,
     ) -> HttpResponse {
-        let Self { original, mut request, body, payload } = self;
-        match body.finish(once.settings.max_request_size).await {
-            Some(bytes) => request.body = bytes,
-            None => return to_actix(request.reject(&Problem::body_incomplete("the body ended early"))),
-        }
-        let (attempt, mut transaction) = match Attempt::begin(once, request, scope::encode(scope)).await {
-            Ok(begun) => begun,
-            Err(substitute) => return to_actix(substitute),
-        };
-        let result = handler(&mut transaction, payload).await;
-        let is_ok = result.is_ok();
-
-        let (mut head, mut body) = result.respond_to(&original).map_into_boxed_body().into_parts();
-        let mut stored_body = None;
-        match body.size() {
-            BodySize::None => stored_body = Some(Bytes::new()),
-            BodySize::Sized(size) if size <= once.settings.recording.max_response_size => match to_bytes(body).await {
-                Ok(bytes) => body = stored_body.insert(bytes).clone().boxed(),
-                Err(error) => return ErrorInternalServerError(error).into(),
-            },
-            BodySize::Sized(_) | BodySize::Stream => {}
-        }
-        let (status, mut headers) = (from_actix_status(head.status()), from_actix_headers(head.headers()));
-        let reply = Reply { is_ok, status, headers: &mut headers, body: stored_body.as_deref() };
-        match attempt.finish(transaction, reply).await {
-            Ok(()) => {
-                *head.headers_mut() = to_actix_headers(&headers);
-                head.set_body(body)
-            }
+        let respond = |result: Result<R, E>| result.respond_to(&self.original).map_into_boxed_body();
+        match attempt(once, self.request, self.body, scope).await {
+            Ok(mut attempt) => attempt.run(self.payload, handler, respond).await.unwrap_or_else(to_actix),
             Err(substitute) => to_actix(substitute),
         }
+    }
+
+    /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use it
+    /// for work that must follow the commit, such as charging a card.
+    ///
+    #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
+    #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
+    /// # use actix_web::{HttpResponse, Result, web};
+    /// # use oncekey::{Once, actix_web::Idempotent};
+    /// # async fn insert_pending(_: &mut sqlx::PgConnection, _: i64) -> Result<String> { Ok("id".into()) }
+    /// # async fn charge(_: &str) -> Result<HttpResponse> { Ok(HttpResponse::Created().finish()) }
+    /// async fn pay(
+    ///     user_id: web::ReqData<i64>,
+    ///     once: web::Data<Once<sqlx::PgPool>>,
+    ///     request: Idempotent<web::Json<i64>>,
+    /// ) -> HttpResponse {
+    ///     request.run_then(
+    ///         &once,
+    ///         *user_id,
+    ///         async |tx, web::Json(cents)| insert_pending(tx, cents).await, // Returns the payment's random ID.
+    ///         async |payment_id| charge(&payment_id).await,                 // Sends that ID as the provider's key.
+    ///     ).await
+    /// }
+    /// # let _ = web::post().to(pay);
+    /// ```
+    ///
+    /// - `first` is like the closure of [`run`](Self::run), but returns a value, which commits as JSON with its writes. A
+    ///   retry skips `first`, and gets the same value.
+    /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
+    ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
+    ///   responses are final.
+    ///
+    /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
+    /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.
+    ///
+    /// # Cancel safety
+    ///
+    /// The future can be dropped at any time. Before the commit, that rolls back. After it, the writes
+    /// stay, and only a retry calls `second` again. So let a worker finish what must happen even without a retry.
+    pub async fn run_then<D: Database, V: Serialize + DeserializeOwned, R: Responder, E: Into<actix_web::Error>>(
+        self,
+        once: &Once<D>,
+        scope: impl Scope,
+        first: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<V, E>,
+        second: impl AsyncFnOnce(V) -> Result<R, E>,
+    ) -> HttpResponse {
+        let respond = |result: Result<R, E>| result.respond_to(&self.original).map_into_boxed_body();
+        match attempt(once, self.request, self.body, scope).await {
+            Ok(mut attempt) => attempt.run_then(self.payload, first, second, respond).await.unwrap_or_else(to_actix),
+            Err(substitute) => to_actix(substitute),
+        }
+    }
+}
+
+/// Reads the rest of the request's body, and starts its attempt.
+async fn attempt<D: Database>(
+    once: &Once<D>,
+    mut request: Request,
+    body: BodyCopy,
+    scope: impl Scope,
+) -> Result<Attempt<'_, D>, Substitute> {
+    let body = body.finish(once.settings.max_request_size).await;
+    request.body = body.ok_or_else(|| request.reject(&Problem::body_incomplete("the body ended early")))?;
+    Attempt::new(once, request, scope::encode(scope))
+}
+
+impl FrameworkResponse for HttpResponse {
+    async fn read(self, is_ok: bool, limit: u64) -> Result<(Self, Reply), Error> {
+        let (head, mut body) = self.into_parts();
+        let (status, headers) = (from_actix_status(head.status()), from_actix_headers(head.headers()));
+        let mut reply = Reply { is_ok, status, headers, body: None };
+        match body.size() {
+            BodySize::None => reply.body = Some(Bytes::new()),
+            BodySize::Sized(size) if size <= limit => {
+                let bytes = to_bytes(body).await;
+                let bytes =
+                    bytes.map_err(|error| Error::usage_caused_by(UsageKind::UnreadableBody, error.to_string()))?;
+                body = reply.body.insert(bytes).clone().boxed();
+            }
+            BodySize::Sized(_) | BodySize::Stream => {}
+        }
+        Ok((head.set_body(body), reply))
+    }
+
+    fn with_headers(mut self, headers: http::HeaderMap) -> Self {
+        *self.headers_mut() = to_actix_headers(&headers);
+        self
     }
 }
 

@@ -6,13 +6,18 @@ use std::ops::Deref;
 use axum::body::{Body, Bytes, HttpBody as _, to_bytes};
 use axum::extract::{FromRequest, MatchedPath, OriginalUri};
 use axum::response::{IntoResponse, Response};
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use oncekey_core::Problem;
 use oncekey_core::problem::Code;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
+use crate::attempt::Attempt;
 use crate::database::{Connection, Database};
+use crate::error::{Error, UsageKind};
 use crate::once::Once;
-use crate::request::{Attempt, Reply, Request};
+use crate::reply::{FrameworkResponse, Reply};
+use crate::request::Request;
 use crate::scope::{self, Scope};
 
 /// A request that takes effect once for each `Idempotency-Key`. It wraps the extractor of the body, such as `Json<T>`,
@@ -22,7 +27,7 @@ use crate::scope::{self, Scope};
 /// replay, and a rejection of `T` is not recorded. It dereferences to `T`, and [`run`](Self::run) does the work.
 ///
 /// The body is read into memory, up to axum's `DefaultBodyLimit`.
-#[must_use = "the request is protected only inside `run`"]
+#[must_use = "the request is protected only inside `run` or `run_then`"]
 pub struct Idempotent<T = Bytes> {
     request: Request,
     payload: T,
@@ -35,6 +40,19 @@ impl<T> Idempotent<T> {
     /// Write the closure as `async |tx, payload| { … }`, and name its error type. It runs in the caller's task, at most
     /// once for each call. [The crate's documentation](crate#what-commits) says which results commit.
     ///
+    /// Nothing commits before the closure has returned, even if it commits a nested transaction. So a job that it spawns
+    /// may not find its rows:
+    ///
+    /// ```text
+    /// request.run(&once, user.id, async |tx, order| {
+    ///     let id = orders::create(tx, &order).await?; // Its `commit` only ends a savepoint.
+    ///     worker.notify_one();                        // Wrong: the worker cannot see the order yet.
+    ///     Ok(Json(id))
+    /// })
+    /// ```
+    ///
+    /// Move such work, and any call to a payment provider, to the second closure of [`run_then`](Self::run_then).
+    ///
     /// # Cancel safety
     ///
     /// axum drops a handler if its client disconnects. That rolls back and frees the key, unless the commit has
@@ -45,32 +63,80 @@ impl<T> Idempotent<T> {
         scope: impl Scope,
         handler: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<R, E>,
     ) -> Response {
-        let (attempt, mut transaction) = match Attempt::begin(once, self.request, scope::encode(scope)).await {
-            Ok(begun) => begun,
-            Err(substitute) => return substitute.map(Body::from),
+        let result = match Attempt::new(once, self.request, scope::encode(scope)) {
+            Ok(mut attempt) => attempt.run(self.payload, handler, IntoResponse::into_response).await,
+            Err(substitute) => Err(substitute),
         };
-        // The block keeps `R` and `E` from living across an await, which would require them to be `Send`.
-        let (is_ok, response) = {
-            let result = handler(&mut transaction, self.payload).await;
-            (result.is_ok(), result.into_response())
-        };
+        result.unwrap_or_else(|substitute| substitute.map(Body::from))
+    }
 
-        let (mut head, mut body) = response.into_parts();
-        let mut stored_body = None;
-        if body.size_hint().exact().is_some_and(|size| size <= once.settings.recording.max_response_size) {
-            match to_bytes(body, usize::MAX).await {
-                Ok(bytes) => body = stored_body.insert(bytes).clone().into(),
-                Err(error) => {
-                    tracing::error!(%error, "cannot read the response's body, so the transaction was rolled back");
-                    return StatusCode::INTERNAL_SERVER_ERROR.into_response();
-                }
-            }
+    /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use it
+    /// for work that must follow the commit, such as charging a card.
+    ///
+    #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
+    #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
+    /// # use axum::{Extension, Json, extract::State, http::StatusCode, response::Response};
+    /// # use oncekey::{Once, axum::Idempotent};
+    /// # async fn insert_pending(_: &mut sqlx::PgConnection, _: i64) -> Result<String, StatusCode> { Ok("id".into()) }
+    /// # async fn charge(_: &str) -> Result<StatusCode, StatusCode> { Ok(StatusCode::CREATED) }
+    /// async fn pay(
+    ///     Extension(user_id): Extension<i64>,
+    ///     State(once): State<Once<sqlx::PgPool>>,
+    ///     request: Idempotent<Json<i64>>,
+    /// ) -> Response {
+    ///     request.run_then(
+    ///         &once,
+    ///         user_id,
+    ///         async |tx, Json(cents)| insert_pending(tx, cents).await, // Returns the payment's random ID.
+    ///         async |payment_id| charge(&payment_id).await,            // Sends that ID as the provider's key.
+    ///     ).await
+    /// }
+    /// # let _: axum::routing::MethodRouter<_> = axum::routing::post(pay);
+    /// ```
+    ///
+    /// - `first` is like the closure of [`run`](Self::run), but returns a value, which commits as JSON with its writes. A
+    ///   retry skips `first`, and gets the same value.
+    /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
+    ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
+    ///   responses are final.
+    ///
+    /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
+    /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.
+    ///
+    /// # Cancel safety
+    ///
+    /// axum drops a handler if its client disconnects. Before the commit, that rolls back. After it, the writes
+    /// stay, and only a retry calls `second` again. So let a worker finish what must happen even without a retry.
+    pub async fn run_then<D: Database, V: Serialize + DeserializeOwned, R: IntoResponse, E: IntoResponse>(
+        self,
+        once: &Once<D>,
+        scope: impl Scope,
+        first: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<V, E>,
+        second: impl AsyncFnOnce(V) -> Result<R, E>,
+    ) -> Response {
+        let result = match Attempt::new(once, self.request, scope::encode(scope)) {
+            Ok(mut attempt) => attempt.run_then(self.payload, first, second, IntoResponse::into_response).await,
+            Err(substitute) => Err(substitute),
+        };
+        result.unwrap_or_else(|substitute| substitute.map(Body::from))
+    }
+}
+
+impl FrameworkResponse for Response {
+    async fn read(self, is_ok: bool, limit: u64) -> Result<(Self, Reply), Error> {
+        let (mut head, mut body) = self.into_parts();
+        let mut reply = Reply { is_ok, status: head.status, headers: std::mem::take(&mut head.headers), body: None };
+        if body.size_hint().exact().is_some_and(|size| size <= limit) {
+            let bytes = to_bytes(body, usize::MAX).await;
+            let bytes = bytes.map_err(|error| Error::usage_caused_by(UsageKind::UnreadableBody, error))?;
+            body = reply.body.insert(bytes).clone().into();
         }
-        let reply = Reply { is_ok, status: head.status, headers: &mut head.headers, body: stored_body.as_deref() };
-        match attempt.finish(transaction, reply).await {
-            Ok(()) => Response::from_parts(head, body),
-            Err(substitute) => substitute.map(Body::from),
-        }
+        Ok((Self::from_parts(head, body), reply))
+    }
+
+    fn with_headers(mut self, headers: HeaderMap) -> Self {
+        *self.headers_mut() = headers;
+        self
     }
 }
 

@@ -16,7 +16,8 @@ use crate::error::{Error, UsageKind};
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::scope::{self, Id, Scope};
-use crate::sql::NewRecord;
+use crate::sql::{Content, NewRecord};
+use crate::value;
 
 /// The route that operators see in records and metrics.
 const ROUTE: &str = "once";
@@ -34,8 +35,9 @@ impl<D: Database> Once<D> {
     #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
     #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
     /// # type AppError = Box<dyn std::error::Error + Send + Sync>;
-    /// async fn bill(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, cents: i64) -> Result<i64, AppError> {
-    ///     once.run("invoices", message_id, cents, async |tx| {
+    /// async fn bill(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, message: &str) -> Result<i64, AppError> {
+    ///     let cents: i64 = message.parse()?;
+    ///     once.run("invoices", message_id, message, async |tx| {
     ///         let insert = sqlx::query_scalar("INSERT INTO invoices (cents) VALUES ($1) RETURNING id");
     ///         Ok(insert.bind(cents).fetch_one(tx).await?)
     ///     })
@@ -46,8 +48,9 @@ impl<D: Database> Once<D> {
     /// - `scope` is the kind of work, or the account that owns the key. These keys never collide with those of requests.
     /// - `key` identifies the message, and can be any text that is not empty. It is kept for [`ttl`](Self::ttl), which
     ///   must outlast the last redelivery.
-    /// - `payload` is what a duplicate must repeat, usually a reference to the message. It is compared as JSON, so it must
-    ///   not contain a `HashSet`, whose order varies. Only its hash is stored. What the closure captures is not compared.
+    /// - `payload` is what a duplicate must repeat, as JSON. Pass the message's text or bytes as they arrived. A parsed
+    ///   struct would change when a release adds a field, and a redelivery would then get [`Error::KeyReused`]. Only the
+    ///   payload's hash is stored. What the closure captures is not compared.
     /// - The result is stored as JSON, and every call gets a copy that was read from that JSON.
     ///
     /// # Errors
@@ -76,27 +79,26 @@ impl<D: Database> Once<D> {
         let body = Body::unencoded(&json);
         let request = RequestParts { method: &Method::POST, path: "", query: None, headers: &headers, body: &body };
 
-        let mut transaction = match operation.claim(&request).await? {
+        let mut transaction = match operation.claim(&request, Content::Response).await? {
             ClaimOutcome::Granted(transaction) => transaction,
             ClaimOutcome::Completed(recorded) => {
-                let result = serde_json::from_slice(recorded.body.as_deref().unwrap_or(b"null"));
-                return Ok(result.map_err(|error| Error::usage_caused_by(UsageKind::IncompatibleResult, error))?);
+                return Ok(value::decode(recorded.body.as_deref().unwrap_or(b"null"))?);
             }
             ClaimOutcome::Refused(Code::KeyReused) => return Err(Error::KeyReused.into()),
             ClaimOutcome::Refused(Code::OutcomeUnknown) => return Err(Error::usage(UsageKind::OutcomeUnknown).into()),
-            ClaimOutcome::Refused(_) => return Err(Error::InProgress.into()),
+            ClaimOutcome::Refused(_) | ClaimOutcome::Value(_) => return Err(Error::InProgress.into()),
         };
-        let (json, result) = match work(&mut transaction).await {
-            Ok(result) => self.encode_result(&result)?,
+        let json = match work(&mut transaction).await {
+            Ok(result) => value::encode(&result, self.settings.recording.max_response_size)?,
             Err(error) => {
                 // Ignore a failed rollback. It means that the connection is lost, which rolls back too.
                 _ = D::rollback(transaction).await;
                 return Err(error);
             }
         };
-        let header_lines = "content-type:application/json\n";
+        let header_lines = "content-type:application/json\n".to_owned();
         operation.commit(transaction, &NewRecord { status: StatusCode::OK, header_lines, body: Some(&json) }).await?;
-        Ok(result)
+        Ok(value::decode(&json)?)
     }
 
     /// Derives the same identity as `once` in the Python package.
@@ -114,17 +116,5 @@ impl<D: Database> Once<D> {
                 .expect("a hash in hexadecimal is a valid key"),
         };
         Ok(Identity::new(self.settings.namespace.clone(), scope, key))
-    }
-
-    /// Returns the JSON to store, and the result as a duplicate will read it. A result that no duplicate could read
-    /// thus fails before the commit.
-    fn encode_result<T: Serialize + DeserializeOwned>(&self, result: &T) -> Result<(Vec<u8>, T), Error> {
-        let invalid = |error| Error::usage_caused_by(UsageKind::InvalidResult, error);
-        let json = serde_json::to_vec(result).map_err(invalid)?;
-        if json.len() as u64 > self.settings.recording.max_response_size {
-            return Err(Error::usage(UsageKind::ResultTooLarge));
-        }
-        let copy = serde_json::from_slice(&json).map_err(invalid)?;
-        Ok((json, copy))
     }
 }

@@ -91,6 +91,9 @@ pub enum UsageKind {
          transaction's outcome is never unknown"
     )]
     InvalidOutcome,
+    /// The response's body failed while oncekey read it.
+    #[error("cannot read the body of the closure's response; the log has the body's error")]
+    UnreadableBody,
     /// The scope is empty, too long or not printable.
     #[error("the scope must have 1 to 248 characters, and no control characters")]
     InvalidScope,
@@ -112,6 +115,9 @@ pub enum UsageKind {
          that type compatible for as long as its records last"
     )]
     IncompatibleResult,
+    /// `run` was called for an operation that `run_then` has begun.
+    #[error("`run_then` began this key's operation, and only `run_then` can finish it; keep it on this route")]
+    UnfinishedOperation,
     /// An at-most-once client claimed the same key, and never recorded an outcome.
     #[error("another client left this key with an unknown outcome; resolve it with `oncekey records resolve`")]
     OutcomeUnknown,

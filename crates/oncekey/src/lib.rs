@@ -51,8 +51,23 @@
 //! `key-reused`, and an unavailable database gives 503 `store-unavailable`.
 //!
 //! **Only the writes through `tx` happen once.** The closure itself can run again after a failure, and would repeat a
-//! write through the pool, an email or a call to a payment provider. Queue such work as a job in the same transaction,
-//! or protect that route with the layer in the crate `oncekey-tower` instead.
+//! write through the pool, an email or a call to a payment provider.
+//!
+//! # Work after the commit
+//!
+//! `Idempotent::run_then` takes two closures. The first commits once, together with a value such as a payment's ID. The
+//! second gets that value after the commit, in every attempt, until it has a *final* response:
+//!
+//! | The second closure | A retry |
+//! |---|---|
+//! | Returns `Ok` with a status below 400, other than 202 | Gets a replay |
+//! | Returns `Ok` with an error status and `Oncekey-Outcome: completed`, as for a declined card | Gets a replay |
+//! | Returns 202, any other error, or `Oncekey-Outcome: failed` or `released` | Runs the second closure again |
+//! | Panics or is cancelled, or the process dies | Runs the second closure again |
+//!
+//! Attempts can overlap, so give a payment provider the payment's ID as its idempotency key. The first final response
+//! wins, and an attempt that loses gets its replay. For work that must happen even if the client never retries, such as
+//! an email, insert a job in the first closure, and only wake its worker in the second.
 //!
 //! # Features
 //!
@@ -73,6 +88,7 @@
 
 #[cfg(feature = "actix-web")]
 pub mod actix_web;
+mod attempt;
 #[cfg(feature = "axum")]
 pub mod axum;
 mod consumer;
@@ -82,6 +98,7 @@ mod error;
 mod milestones;
 mod once;
 mod operation;
+mod reply;
 mod request;
 mod scope;
 mod settings;
@@ -89,6 +106,7 @@ mod settle;
 mod sql;
 mod sweep;
 mod telemetry;
+mod value;
 mod waiters;
 
 pub use database::{Connection, Database};

@@ -11,7 +11,7 @@ use crate::database::{self, Database};
 use crate::error::Error;
 use crate::milestones::Milestones;
 use crate::settings::{IsolationLevel, Settings};
-use crate::sql::Statements;
+use crate::sql::{READ_COMMITTED, Statements};
 use crate::sweep::Sweeper;
 use crate::telemetry;
 use crate::waiters::Waiters;
@@ -75,8 +75,9 @@ impl<D: Database> Once<D> {
     pub async fn install(&self) -> Result<(), Error> {
         let install = async {
             let mut transaction = database::begin(&self.database).await?;
-            // At a stricter level, the statement would not see what a concurrent installation has just committed.
-            D::query(&mut transaction, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED", &[]).await?;
+            // Override the connection's isolation level. At a stricter one, the statement would not see what a concurrent
+            // installation has just committed.
+            D::query(&mut transaction, READ_COMMITTED, &[]).await?;
             D::query(&mut transaction, &self.install_sql(), &[]).await?;
             D::commit(transaction).await
         };
@@ -125,6 +126,8 @@ impl<D: Database> Once<D> {
     }
 
     /// Sets how long a key and its result are kept. A later retry runs again. The default is 48 hours.
+    ///
+    /// An operation of `run_then` that has no final response yet is kept for at least 30 days.
     pub fn ttl(self, ttl: Duration) -> Self {
         self.change(|settings| settings.ttl = check_duration("ttl", ttl, MAX_TTL_DAYS))
     }
@@ -172,7 +175,7 @@ impl<D: Database> Once<D> {
     /// Sets the largest response body or result that is stored, in bytes. The default is 1 MiB.
     ///
     /// A larger response still commits and is delivered, but its retries get 409 `response-not-stored`. A larger
-    /// result of [`run`](Self::run) is an error.
+    /// result of [`run`](Self::run), or value of `run_then`, is an error.
     pub fn max_response_size(self, bytes: u64) -> Self {
         self.change(|settings| settings.recording.max_response_size = bytes)
     }

@@ -13,12 +13,14 @@ use oncekey_core::fingerprint::RequestParts;
 use oncekey_core::problem::Code;
 use oncekey_core::{Fingerprint, Identity};
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use crate::database::Database;
 use crate::error::Error;
 use crate::once::Once;
-use crate::sql::{Found, NewRecord, Origin, Recorded};
+use crate::sql::{Content, Found, NewRecord, Origin, Recorded, Replacement};
 use crate::telemetry::{self, Activity};
+use crate::value::Value;
 
 // A duplicate polls at growing intervals, so that a long wait causes little load.
 const FIRST_DELAY: Duration = Duration::from_millis(5);
@@ -30,6 +32,8 @@ pub(crate) enum ClaimOutcome<D: Database> {
     Granted(D::Transaction),
     /// An earlier call has committed this response.
     Completed(Recorded),
+    /// An earlier call has committed this value, and no final response has replaced it.
+    Value(Value),
     /// The code is `InProgress`, `Overloaded`, `KeyReused` or `OutcomeUnknown`.
     Refused(Code),
 }
@@ -40,7 +44,7 @@ pub(crate) struct Operation<'a, D> {
     route: Arc<str>,
     pub(crate) identity: Identity,
     /// The request's part of the record that `commit` must insert, if the key is reserved instead of claimed.
-    reservation: Option<Origin>,
+    reservation: Option<(Origin, Content)>,
     /// The `outcome` label that the call gets in `oncekey_requests_total` if it ends now.
     pub(crate) outcome: &'static str,
 }
@@ -52,14 +56,18 @@ impl<'a, D: Database> Operation<'a, D> {
 
     /// Claims the key for `request`. While another transaction holds it, polls for up to `duplicate_wait`, and holds no
     /// connection in between. If that transaction rolls back, this call takes the key.
-    pub(crate) async fn claim(&mut self, request: &RequestParts<'_>) -> Result<ClaimOutcome<D>, Error> {
+    pub(crate) async fn claim(
+        &mut self,
+        request: &RequestParts<'_>,
+        content: Content,
+    ) -> Result<ClaimOutcome<D>, Error> {
         let Once { database, settings, sql, shared } = self.once;
         let mut fingerprint = Fingerprint::compute(request, &settings.recipe);
         let (started, mut delay, mut wait) = (Instant::now(), FIRST_DELAY, None);
         loop {
             let is_first = wait.is_none();
             let op = if is_first { "claim" } else { "lookup" };
-            let result = telemetry::time_store_call(op, self.try_claim(request, &fingerprint, is_first)).await;
+            let result = telemetry::time_store_call(op, self.try_claim(request, &fingerprint, content, is_first)).await;
             shared.sweeper.note_claim(database, sql, settings.sweep_interval);
 
             let (transaction, found) = result.inspect_err(|_| self.outcome = "store_error")?;
@@ -74,6 +82,10 @@ impl<'a, D: Database> Operation<'a, D> {
                 Found::Completed(recorded) => {
                     self.outcome = if is_first { "replayed" } else { "waited" };
                     return Ok(ClaimOutcome::Completed(recorded));
+                }
+                Found::Value(value) => {
+                    self.outcome = "failed";
+                    return Ok(ClaimOutcome::Value(value));
                 }
                 // Hash the request again with the record's recipe. Otherwise a change of the settings would make a retry
                 // look like a different request (protocol rule F9).
@@ -106,6 +118,7 @@ impl<'a, D: Database> Operation<'a, D> {
         &mut self,
         request: &RequestParts<'_>,
         fingerprint: &Fingerprint,
+        content: Content,
         is_likely_new: bool,
     ) -> Result<(D::Transaction, Option<Found>), Error> {
         let Once { database, sql, shared, .. } = self.once;
@@ -116,11 +129,11 @@ impl<'a, D: Database> Operation<'a, D> {
         let origin = Origin::new(&self.identity, fingerprint, [&self.route, request.method.as_str(), request.path]);
         let tries_reserving = is_likely_new && shared.may_reserve.get() == Some(&true);
         if tries_reserving && sql.reserve::<D>(&mut transaction, self.identity.id()).await? {
-            self.reservation = Some(origin);
+            self.reservation = Some((origin, content));
             return Ok((transaction, None));
         }
         self.reservation = None;
-        let found = sql.claim::<D>(&mut transaction, &origin).await?;
+        let found = sql.claim::<D>(&mut transaction, &origin, content).await?;
         Ok((transaction, found))
     }
 
@@ -145,6 +158,18 @@ impl<'a, D: Database> Operation<'a, D> {
         telemetry::time_store_call("complete", complete_and_commit).await?;
         self.outcome = "executed";
         Ok(())
+    }
+
+    /// Records a final response in place of the value that has `nonce`, unless another attempt has done so.
+    pub(crate) async fn replace_value(&mut self, nonce: Uuid, record: &NewRecord<'_>) -> Result<Replacement, Error> {
+        let replace = self.once.sql.replace_value(&self.once.database, self.identity.id(), nonce, record);
+        let result = telemetry::time_store_call("complete", replace).await;
+        self.outcome = match result {
+            Ok(Replacement::Recorded | Replacement::Gone) => "executed",
+            Ok(Replacement::Lost(_)) => "replayed",
+            Err(_) => "store_error",
+        };
+        result
     }
 }
 

@@ -42,3 +42,9 @@ pub(crate) fn settle(
         (false, _) => Decision::Release,
     })
 }
+
+/// Returns whether a response of `run_then`'s second closure ends its operation (protocol rule Q15). An error does so
+/// only if the handler declares it, because any other could hide an effect, such as a charge.
+pub(crate) fn is_final(policy: &RecordingPolicy, status: StatusCode, headers: &HeaderMap, is_ok: bool) -> bool {
+    status != StatusCode::ACCEPTED && matches!(settle(policy, status, headers, is_ok), Ok(Decision::Commit))
+}

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
@@ -16,15 +17,19 @@ use oncekey_core::sql::VERSION;
 use oncekey_core::{Fingerprint, Identity, OperationId, Recipe};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use uuid::Uuid;
 
 use crate::database::{self, Database};
 use crate::error::{Error, UsageKind};
 use crate::settings::{IsolationLevel, Settings};
+use crate::value::{self, Value};
 
 /// The most records that one transaction of a sweep deletes.
 pub(crate) const SWEEP_BATCH: u64 = 1000;
 
 const MAX_LABEL_LENGTH: usize = 1024;
+
+pub(crate) const READ_COMMITTED: &str = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
 /// Returns the schema's version, the oldest version that it supports, and whether the role may reserve keys.
 const INSPECT: &str = "
@@ -70,13 +75,13 @@ const INSERT: &str = "
 
 /// Claims the key of an [`Origin`], and returns a line of JSON followed by the recorded body.
 ///
-/// `confirm` makes the commit before a replay wait for the synchronous standbys. A failover could otherwise undo the
-/// replayed operation.
+/// `confirm` makes the commit wait until the synchronous standbys have a response or a value that was found. A failover
+/// could otherwise undo an operation after it has been replayed or continued.
 const CLAIM: &str = "
     SELECT convert_to(jsonb_build_object(
         'result', result, 'status', status, 'headers', headers, 'has_body', body IS NOT NULL,
         'recipe', CASE WHEN result = 'key_reused' THEN oncekey._recipe(operation_id) END,
-        'is_confirmed', CASE WHEN result = 'completed' THEN oncekey.confirm() END
+        'is_confirmed', CASE WHEN status IS NOT NULL THEN oncekey.confirm() END
     )::text || chr(10), 'UTF8') || coalesce(body, '') AS result
     FROM oncekey.claim(
         convert_from($1, 'UTF8'), convert_from($2, 'UTF8'), $3, '{ttl} ms', '{namespace}', convert_from($4, 'UTF8'),
@@ -90,6 +95,22 @@ const COMPLETE: &str = "
         encode($1, 'hex')::uuid, NULL, convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8'),
         CASE WHEN $4 <> ''::bytea THEN $5::bytea END
     )) AS result";
+
+/// Replaces a value with a final response. The parameters are those of [`COMPLETE`], followed by the value's nonce. The
+/// result has the form of [`CLAIM`]'s.
+///
+/// The transaction may be idle only briefly. Other attempts wait for its row lock, each with a connection, so a frozen
+/// process would otherwise stall their pools.
+const REPLACE_VALUE: &str = "
+    SELECT convert_to(json_build_object(
+        'result', result, 'status', status, 'headers', headers, 'has_body', body IS NOT NULL,
+        'is_confirmed', CASE WHEN status IS NOT NULL THEN oncekey.confirm() END,
+        'is_limited', oncekey._limit_idle_time(least(interval '{idle_timeout} ms', '10 seconds'))
+    )::text || chr(10), 'UTF8') || coalesce(body, '') AS result
+    FROM oncekey._replace_value(
+        encode($1, 'hex')::uuid, encode($6, 'hex')::uuid, convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8'),
+        CASE WHEN $4 <> ''::bytea THEN $5::bytea END, '{ttl} ms'
+    )";
 
 /// Returns a [`TableUse`]. A transaction keeps a lock on each table that it has used, and the lock's mode shows whether
 /// it wrote. An `SIReadLock` does not count, because it can be left over from an earlier serializable transaction.
@@ -120,9 +141,27 @@ impl Origin {
     }
 }
 
+/// What a new record is going to hold, which decides how long it is kept.
+#[derive(Clone, Copy)]
+pub(crate) enum Content {
+    Response,
+    Value,
+}
+
+/// The result of an attempt to replace a value with a final response.
+pub(crate) enum Replacement {
+    Recorded,
+    /// Another attempt was first, with this response.
+    Lost(Recorded),
+    /// The value has expired or was purged, so nothing was recorded.
+    Gone,
+}
+
 /// Why a key cannot be claimed.
 pub(crate) enum Found {
     Completed(Recorded),
+    /// The first closure of `run_then` has committed, and the second has no final response yet.
+    Value(Value),
     InProgress,
     /// The key belongs to a request with another fingerprint, which was computed with this recipe.
     KeyReused(Option<Recipe>),
@@ -142,8 +181,27 @@ pub(crate) struct Recorded {
 pub(crate) struct NewRecord<'a> {
     pub(crate) status: StatusCode,
     /// The headers, from `oncekey_core::response::recorded_lines`.
-    pub(crate) header_lines: &'a str,
+    pub(crate) header_lines: String,
     pub(crate) body: Option<&'a [u8]>,
+}
+
+impl<'a> NewRecord<'a> {
+    pub(crate) fn of_value(value: &'a Value) -> Self {
+        let header_lines = format!("{}:{}\n", value::MARK, value.nonce);
+        Self { status: StatusCode::ACCEPTED, header_lines, body: Some(&value.json) }
+    }
+
+    /// Returns the parameters of [`COMPLETE`].
+    fn params(&'a self, id: &'a OperationId) -> Result<[&'a [u8]; 5], Error> {
+        let body = match self.status.as_u16() {
+            204 | 304 => Some(&[][..]),
+            200..600 => self.body,
+            _ => return Err(Error::usage(UsageKind::InvalidStatus)),
+        };
+        let has_body: &[u8] = if body.is_some() { b"1" } else { b"" };
+        let (status, header_lines) = (self.status.as_str().as_bytes(), self.header_lines.as_bytes());
+        Ok([id.as_bytes(), status, header_lines, has_body, body.unwrap_or_default()])
+    }
 }
 
 /// What a transaction has done to the application's tables.
@@ -171,38 +229,55 @@ pub(crate) struct Statements {
     isolation: Option<&'static str>,
     inspect: String,
     reserve: String,
-    insert: String,
-    claim: String,
+    for_response: NewKeyStatements,
+    for_value: NewKeyStatements,
     complete: String,
+    replace_value: String,
     table_use: String,
     sweep: String,
     stats: String,
+}
+
+/// The statements that create a record, and so set its expiry.
+struct NewKeyStatements {
+    insert: String,
+    claim: String,
 }
 
 impl Statements {
     pub(crate) fn new(settings: &Settings) -> Self {
         // Insert the schema and the namespace after `qualify`, which would rewrite a namespace such as `oncekey.eu`.
         // Their types allow no character that needs quoting.
-        let statement = |text: &str| {
+        let with_ttl = |text: &str, ttl: Duration| {
             let text = settings.schema.qualify(text).replace("{schema}", &settings.schema.to_string());
-            let text = text.replace("{ttl}", &settings.ttl.as_millis().to_string());
+            let text = text.replace("{ttl}", &ttl.as_millis().to_string());
             let text = text.replace("{idle_timeout}", &settings.idle_timeout.as_millis().to_string());
             text.replace("{namespace}", settings.namespace.as_str())
         };
+        let statement = |text: &str| with_ttl(text, settings.ttl);
+        let new_key = |ttl| NewKeyStatements { insert: with_ttl(INSERT, ttl), claim: with_ttl(CLAIM, ttl) };
         Self {
             isolation: settings.isolation_level.map(|level| match level {
-                IsolationLevel::ReadCommitted => "SET TRANSACTION ISOLATION LEVEL READ COMMITTED",
+                IsolationLevel::ReadCommitted => READ_COMMITTED,
                 IsolationLevel::RepeatableRead => "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ",
                 IsolationLevel::Serializable => "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
             }),
             inspect: statement(INSPECT),
             reserve: statement(RESERVE),
-            insert: statement(INSERT),
-            claim: statement(CLAIM),
+            for_response: new_key(settings.ttl),
+            for_value: new_key(settings.ttl.max(value::MIN_TTL)),
             complete: statement(COMPLETE),
+            replace_value: statement(REPLACE_VALUE),
             table_use: statement(TABLE_USE),
             sweep: statement(&format!("SELECT convert_to(oncekey.sweep({SWEEP_BATCH})::text, 'UTF8') AS result")),
             stats: statement(STATS),
+        }
+    }
+
+    fn for_content(&self, content: Content) -> &NewKeyStatements {
+        match content {
+            Content::Response => &self.for_response,
+            Content::Value => &self.for_value,
         }
     }
 
@@ -242,14 +317,13 @@ impl Statements {
         &self,
         transaction: &mut D::Transaction,
         origin: &Origin,
+        content: Content,
     ) -> Result<Option<Found>, Error> {
-        let mut line = Bytes::from(call::<D>(transaction, &self.claim, &origin.params()).await?);
-        let body = line.split_off(line.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1));
-        let row: ClaimRow = parse(&line)?;
+        let row = Row::parse(call::<D>(transaction, &self.for_content(content).claim, &origin.params()).await?)?;
         if row.result == "claimed" {
             return Ok(None);
         }
-        decode_found(row, body).map(Some).ok_or(Error::usage(UsageKind::UnreadableRecord))
+        row.into_found().map(Some).ok_or(Error::usage(UsageKind::UnreadableRecord))
     }
 
     /// Records a response. `reservation` is given if the key was reserved instead of claimed. Fails unless the
@@ -258,19 +332,15 @@ impl Statements {
         &self,
         transaction: &mut D::Transaction,
         id: OperationId,
-        reservation: Option<&Origin>,
+        reservation: Option<&(Origin, Content)>,
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
-        let body = match record.status.as_u16() {
-            204 | 304 => Some(&[][..]),
-            200..600 => record.body,
-            _ => return Err(Error::usage(UsageKind::InvalidStatus)),
-        };
-        let has_body: &[u8] = if body.is_some() { b"1" } else { b"" };
-        let (status, header_lines) = (record.status.as_str().as_bytes(), record.header_lines.as_bytes());
-        let params = [id.as_bytes(), status, header_lines, has_body, body.unwrap_or_default()];
+        let params = record.params(&id)?;
         let result = match reservation {
-            Some(origin) => call::<D>(transaction, &self.insert, &[&params[..], &origin.params()].concat()).await,
+            Some((origin, content)) => {
+                call::<D>(transaction, &self.for_content(*content).insert, &[&params[..], &origin.params()].concat())
+                    .await
+            }
             None => call::<D>(transaction, &self.complete, &params).await,
         };
         match result {
@@ -282,6 +352,28 @@ impl Statements {
                 Err(Error::Usage { kind: UsageKind::RoleChanged, source })
             }
             Err(error) => Err(error),
+        }
+    }
+
+    /// Replaces the value that has `nonce` with a final response, in a transaction of its own.
+    pub(crate) async fn replace_value<D: Database>(
+        &self,
+        database: &Arc<D>,
+        id: OperationId,
+        nonce: Uuid,
+        record: &NewRecord<'_>,
+    ) -> Result<Replacement, Error> {
+        let params = [&record.params(&id)?[..], &[nonce.as_bytes()]].concat();
+        let mut transaction = database::begin(database).await.map_err(Error::database::<D>)?;
+        // Override the connection's isolation level. At a stricter one, an attempt that loses a race would get a
+        // serialization failure instead of the winner's response.
+        call::<D>(&mut transaction, READ_COMMITTED, &[]).await?;
+        let row = Row::parse(call::<D>(&mut transaction, &self.replace_value, &params).await?)?;
+        D::commit(transaction).await.map_err(Error::database::<D>)?;
+        match row.result.as_str() {
+            "replaced" => Ok(Replacement::Recorded),
+            "gone" => Ok(Replacement::Gone),
+            _ => row.into_recorded().map(Replacement::Lost).ok_or(Error::usage(UsageKind::UnreadableRecord)),
         }
     }
 
@@ -337,14 +429,16 @@ fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, Error> {
     serde_json::from_slice(json).map_err(|error| Error::usage_caused_by(UsageKind::UnreadableRecord, error))
 }
 
-/// The JSON line in the result of a claim.
+/// The result of [`CLAIM`] or [`REPLACE_VALUE`].
 #[derive(Deserialize)]
-struct ClaimRow {
+struct Row {
     result: String,
     status: Option<u16>,
     headers: Option<BTreeMap<String, HeaderValues>>,
     has_body: bool,
     recipe: Option<String>,
+    #[serde(skip)]
+    body: Bytes,
 }
 
 #[derive(Deserialize)]
@@ -354,18 +448,35 @@ enum HeaderValues {
     Several(Vec<String>),
 }
 
-fn decode_found(row: ClaimRow, body: Bytes) -> Option<Found> {
-    Some(match row.result.as_str() {
-        "in_progress" => Found::InProgress,
-        "key_reused" => Found::KeyReused(row.recipe.and_then(|recipe| recipe.parse().ok())),
-        "unknown" => Found::Unknown,
-        "completed" => Found::Completed(Recorded {
-            status: StatusCode::from_u16(row.status?).ok()?,
-            headers: decode_headers(row.headers?)?,
-            body: row.has_body.then_some(body),
-        }),
-        _ => return None,
-    })
+impl Row {
+    /// Reads a line of JSON that is followed by a body.
+    fn parse(result: Vec<u8>) -> Result<Self, Error> {
+        let mut line = Bytes::from(result);
+        let body = line.split_off(line.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1));
+        Ok(Self { body, ..parse(&line)? })
+    }
+
+    fn into_found(self) -> Option<Found> {
+        Some(match self.result.as_str() {
+            "in_progress" if self.status.is_some() => {
+                let Recorded { headers, body, .. } = self.into_recorded()?;
+                Found::Value(Value { nonce: headers.get(value::MARK)?.to_str().ok()?.parse().ok()?, json: body? })
+            }
+            "in_progress" => Found::InProgress,
+            "key_reused" => Found::KeyReused(self.recipe.and_then(|recipe| recipe.parse().ok())),
+            "unknown" => Found::Unknown,
+            "completed" => Found::Completed(self.into_recorded()?),
+            _ => return None,
+        })
+    }
+
+    fn into_recorded(self) -> Option<Recorded> {
+        Some(Recorded {
+            status: StatusCode::from_u16(self.status?).ok()?,
+            headers: decode_headers(self.headers?)?,
+            body: self.has_body.then_some(self.body),
+        })
+    }
 }
 
 /// Reverses `recorded_lines`, which has turned each byte of a value into one character.

@@ -1,6 +1,7 @@
 //! The extractor for actix-web.
 
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use actix_web::dev::Service as _;
 use actix_web::error::{InternalError, PayloadError};
@@ -49,12 +50,32 @@ async fn no_body(once: State, request: Idempotent) -> HttpResponse {
     request.run(&once, "alice", async |_, ()| Ok::<_, actix_web::Error>(HttpResponse::NoContent())).await
 }
 
+/// Saves an entry. Then it answers 202, 502 and 201 to successive attempts, with the value as the body.
+async fn pay(once: State, request: Idempotent<String>) -> HttpResponse {
+    static ATTEMPTS: AtomicUsize = AtomicUsize::new(0);
+    let run = request.run_then(
+        &once,
+        "alice",
+        async |tx, script| match run_script::<PgPool>(tx, &script).await {
+            ending if ending.is_ok => Ok(ending.body),
+            _ => Err(actix_web::error::ErrorConflict("sold out")),
+        },
+        async |value| match ATTEMPTS.fetch_add(1, Ordering::Relaxed) {
+            0 => Ok(HttpResponse::Accepted().body(value)),
+            1 => Err(actix_web::error::ErrorBadGateway(String::from_utf8(value).unwrap())),
+            _ => Ok(HttpResponse::Created().body(value)),
+        },
+    );
+    run.await
+}
+
 /// Sends a POST whose body arrives in `chunks`. An empty key is left out.
 async fn send(once: &Once<PgPool>, path: &str, key: &str, chunks: Vec<Result<Bytes, PayloadError>>) -> Answer {
     let teapot = JsonConfig::default().error_handler(|error, _| actix_web::error::ErrorImATeapot(error));
     let app = App::new().app_data(Data::new(once.clone())).app_data(teapot);
     let app = app.route("/steps", web::post().to(steps)).route("/json", web::post().to(json));
     let app = app.route("/upload", web::post().to(upload)).route("/no-body/{id}", web::post().to(no_body));
+    let app = app.route("/pay", web::post().to(pay));
 
     let request = TestRequest::post().uri(path).insert_header(("content-type", "application/json"));
     let request = if key.is_empty() { request } else { request.insert_header(("idempotency-key", key)) };
@@ -116,4 +137,19 @@ async fn record_has_the_pattern_and_compares_the_path() {
         assert_eq!(send(&once, path, "k", Vec::new()).await.summary(), expected);
     }
     assert_eq!(shop.count("oncekey.idempotency_keys WHERE route = '/no-body/{id}' AND path = '/no-body/1'").await, 1);
+}
+
+#[tokio::test]
+async fn second_closure_runs_until_it_has_a_final_response() {
+    let shop = Shop::open().await;
+    let (once, mut value) = (shop.once().await, None);
+    for expected in ["202", "502", "201", "201 replay"] {
+        let answer = send(&once, "/pay", "k", in_chunks("k\ninsert a")).await;
+        assert_eq!((answer.summary().as_str(), answer.header("idempotency-key")), (expected, Some("k")));
+        assert_eq!(*value.get_or_insert(answer.body.clone()), answer.body);
+    }
+    for expected in ["409", "409 replay"] {
+        assert_eq!(send(&once, "/pay", "refused", in_chunks("k\ninsert a, raise 409")).await.summary(), expected);
+    }
+    assert_eq!(shop.entries("k").await, 1);
 }

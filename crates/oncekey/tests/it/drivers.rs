@@ -20,6 +20,7 @@ use sea_orm_1::ConnectionTrait as _;
 use sqlx_0_8::Connection as _;
 
 use crate::fixture::{Driver, Shop, post};
+use crate::run_then::{created, send_then};
 use crate::steps::{Table, handle, send};
 
 macro_rules! suite {
@@ -35,7 +36,9 @@ macro_rules! suite {
                 cancelled_requests_keep_their_places_in_the_pool,
                 isolation_level_can_be_chosen,
                 missing_schema_names_the_fix,
-                consumer_executes_once
+                consumer_executes_once,
+                second_closure_sees_the_commit_and_has_the_pool,
+                run_then_can_be_dropped_at_each_statement
             );
 
             /// axum accepts only a handler whose future is `Send`.
@@ -47,7 +50,15 @@ macro_rules! suite {
                         Ok::<_, StatusCode>(Json(<$driver as Driver>::execute(tx, &sql).await))
                     }).await
                 }
-                route_post(create)
+                async fn pay(State(once): State<Once<$driver>>, request: Idempotent<Json<String>>) -> Response {
+                    request.run_then(
+                        &once,
+                        7,
+                        async |tx, Json(sql)| Ok::<_, StatusCode>(<$driver as Driver>::execute(tx, &sql).await),
+                        async |is_saved| Ok(Json((is_saved, once.install().await.is_ok()))),
+                    ).await
+                }
+                route_post(create).put(pay)
             }
         }
     };
@@ -206,6 +217,39 @@ async fn consumer_executes_once<D: Driver>() {
     };
     assert!(join_all((0..5).map(|_| consume())).await.into_iter().all(Result::unwrap));
     assert_eq!(shop.entries("7").await, 1);
+}
+
+async fn second_closure_sees_the_commit_and_has_the_pool<D: Driver>() {
+    let shop = Shop::open().await;
+    let pool = D::pool(&shop.url(), 1).await;
+    let once = Once::new(pool.clone()).duplicate_wait(TEST_TIMEOUT);
+    let (shop, pool) = (&shop, &pool);
+    let answers = join_all((0..10).map(|attempt| {
+        send_then(&once, "k", "service a", async move |_| {
+            assert_eq!(shop.entries("k").await, 1);
+            pool.execute_alone("SELECT").await;
+            created(attempt.to_string()).await
+        })
+    }))
+    .await;
+    assert!(answers.iter().all(|answer| answer.status == 201 && answer.body == answers[0].body), "{answers:?}");
+    assert_eq!(answers.iter().filter(|answer| !answer.is_replay()).count(), 1);
+}
+
+async fn run_then_can_be_dropped_at_each_statement<D: Driver>() {
+    let shop = Shop::open().await;
+    let (pool, _proxy) = pool_behind_proxy::<D>(&shop).await;
+    let once = Once::new(pool.clone()).duplicate_wait(TEST_TIMEOUT);
+    for yields in 1.. {
+        let key = yields.to_string();
+        let has_finished = drop_after_yields(yields, send_then(&once, &key, "insert a", created)).await;
+        assert!(!has_leaked_transaction(&shop, &pool, &format!("after-{key}")).await, "{key}");
+        assert_eq!(send_then(&once, &key, "insert a", created).await.status, 201, "{key}");
+        assert_eq!(shop.entries(&key).await, 1, "{key}");
+        if has_finished {
+            return assert!(yields > 9, "the future yielded only {yields} times");
+        }
+    }
 }
 
 /// Sends 200 requests through PgBouncer in transaction mode, without its support for prepared statements, and returns

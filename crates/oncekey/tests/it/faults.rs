@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use oncekey::Once;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CloseMode, Direction, FaultProxy, PostgresServer, Release, TEST_TIMEOUT, free_address};
+use oncekey_testkit::{
+    CloseMode, Direction, FaultProxy, PostgresServer, Release, TEST_TIMEOUT, free_address, wait_until,
+};
 use sqlx::PgPool;
 use sqlx::postgres::PgPoolOptions;
 
-use crate::fixture::{Driver as _, Shop, post};
+use crate::fixture::{Answer, Driver as _, Shop, post};
+use crate::run_then::{accepted, created, never, send_then};
 use crate::steps::{handle, send};
 
 #[tokio::test]
@@ -68,28 +71,65 @@ async fn frozen_handler_loses_its_key_and_cannot_commit() {
     assert_eq!(shop.count("entries WHERE name = 'frozen'").await, 0);
 }
 
-#[tokio::test]
-async fn replay_waits_for_the_synchronous_standbys() {
-    const WAITING: &str = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = 'COMMIT'";
+/// Gives the server a synchronous standby that never answers, and waits until commits wait for it.
+async fn add_absent_standby(server: &PostgresServer) {
+    server.execute("postgres", "ALTER SYSTEM SET synchronous_standby_names = 'absent'").await.unwrap();
+    server.execute("postgres", "SELECT pg_reload_conf()").await.unwrap();
+    // The server applies the setting after a moment. Until then, commits do not wait.
+    let commit_forever = async {
+        loop {
+            server.execute("postgres", "SELECT oncekey.confirm()").await.unwrap();
+        }
+    };
+    tokio::select! { () = wait_for_standby(server, "SELECT oncekey.confirm()") => {}, () = commit_forever => {} }
+}
+
+/// Waits until `statement` waits for a standby.
+async fn wait_for_standby(server: &PostgresServer, statement: &str) {
+    let count = format!("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = '{statement}'");
+    wait_until(&count, async || (server.number("postgres", &count).await.unwrap() == 1).then_some(())).await;
+}
+
+/// Runs `scenario` on a server of its own, and expects its last request to wait for a standby.
+async fn assert_waits_for_standby(scenario: impl AsyncFnOnce(&PostgresServer, &Once<PgPool>) -> Answer) {
     let server = PostgresServer::start(Release::V15).unwrap();
     let once = Once::new(PgPool::pool(&server.url("postgres"), 1).await);
     once.install().await.unwrap();
-    send(&once, "k", "return 201").await;
-
-    let set_standbys = async |names: &str| {
-        server.execute("postgres", &format!("ALTER SYSTEM SET synchronous_standby_names = '{names}'")).await.unwrap();
-        server.execute("postgres", "SELECT pg_reload_conf()").await.unwrap();
-    };
-    set_standbys("absent").await;
-    // The server applies the setting after a moment. Until then, replays do not wait.
-    let replay_forever = async {
-        loop {
-            assert!(send(&once, "k", "return 201").await.is_replay());
-        }
-    };
-    let is_waiting = async || (server.number("postgres", WAITING).await.unwrap() == 1).then_some(());
     tokio::select! {
-        () = oncekey_testkit::wait_until("a replay to wait", is_waiting) => {}
-        () = replay_forever => {}
+        () = wait_for_standby(&server, "COMMIT") => {}
+        answer = Box::pin(scenario(&server, &once)) => panic!("it did not wait: {answer:?}"),
     }
+}
+
+#[tokio::test]
+async fn replay_waits_for_the_synchronous_standbys() {
+    assert_waits_for_standby(async |server, once| {
+        send(once, "k", "return 201").await;
+        add_absent_standby(server).await;
+        send(once, "k", "return 201").await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn retry_gets_a_value_only_once_the_standbys_have_it() {
+    assert_waits_for_standby(async |server, once| {
+        send_then(once, "k", "return 201", accepted).await;
+        add_absent_standby(server).await;
+        send_then(once, "k", "return 201", never).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn loser_gets_the_winners_response_only_once_the_standbys_have_it() {
+    assert_waits_for_standby(async |server, once| {
+        let lose = async |value| {
+            send_then(once, "k", "return 201", created).await;
+            add_absent_standby(server).await;
+            created(value).await
+        };
+        send_then(once, "k", "return 201", lose).await
+    })
+    .await;
 }

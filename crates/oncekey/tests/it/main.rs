@@ -12,6 +12,7 @@ mod fixture;
 mod handlers;
 mod requests;
 mod retries;
+mod run_then;
 mod setup;
 mod steps;
 mod telemetry;

@@ -87,7 +87,7 @@ pub(crate) async fn handle<D: Driver>(once: &Once<D>, scope: impl Scope, request
 }
 
 #[expect(clippy::result_large_err, reason = "the error is a response")]
-fn to_result(ending: Ending) -> Result<Response, Response> {
+pub(crate) fn to_result(ending: Ending) -> Result<Response, Response> {
     let body = if ending.is_stream {
         Body::from_stream(futures_util::stream::iter([Ok::<_, std::io::Error>(ending.body)]))
     } else {

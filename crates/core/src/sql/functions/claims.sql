@@ -204,6 +204,11 @@ BEGIN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
+        -- Report a value of the Rust library (see `_replace_value`) as `in_progress`. It is no response, and another
+        -- caller would otherwise replay it to a client. The library recognizes it by its headers.
+        IF headers -> 'oncekey-value' IS NOT NULL THEN
+            result := 'in_progress';
+        END IF;
     END IF;
 END
 $$;
@@ -269,6 +274,9 @@ BEGIN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
+        IF headers -> 'oncekey-value' IS NOT NULL THEN
+            result := 'in_progress';
+        END IF;
     ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
         claim_age_seconds := date_part('epoch', checked - existing.started_at);
         lease_left_seconds := date_part('epoch', existing.deadline - checked);

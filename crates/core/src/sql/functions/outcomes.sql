@@ -76,6 +76,56 @@ BEGIN
 END
 $$;
 
+-- Replaces a value with the final response of its operation (protocol rule Q15). A value is the result of the first
+-- closure of `run_then` in the Rust library. It is stored as a 202 whose only header, `oncekey-value`, holds a random
+-- nonce. Call this at READ COMMITTED, so that it sees a concurrent replacement. The result is one of:
+--
+-- - `replaced`, if this call has recorded the response, which is then kept for `ttl`.
+-- - `completed`, if another attempt was first. The other columns hold the response of that attempt.
+-- - `gone`, if the value has expired or was purged. The key may have a new operation by now, which is left alone.
+CREATE FUNCTION oncekey._replace_value(
+    operation_id uuid, nonce uuid, final_status integer, header_lines text, final_body bytea, ttl interval,
+    OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF nonce IS NULL THEN
+        PERFORM oncekey._reject('nonce', 'the nonce of the value');
+    ELSIF (final_status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('final_status', 'between 200 and 599');
+    ELSIF (octet_length(header_lines) <= 65536
+        AND header_lines ~ E'^([-!#-''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
+    THEN
+        PERFORM oncekey._reject('header_lines', 'as for oncekey._complete_raw');
+    ELSIF (ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('ttl', 'between 1 millisecond and 100 years');
+    END IF;
+    -- Record the response, and keep the nonce as the token. An attempt that comes later can then tell this response
+    -- from that of a new operation with the same key.
+    --
+    -- `IS TRUE` stops the planner from choosing the expiry index instead of the primary key.
+    UPDATE oncekey.idempotency_keys AS k
+    SET token = uuid_send(nonce), completed_at = finished, expires_at = finished + ttl,
+        ttl_micros = date_part('epoch', ttl) * 1e6, response_status = final_status,
+        response_head = oncekey._encode_head(final_status, header_lines, final_body), response_body = final_body
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND (k.expires_at > finished) IS TRUE
+        AND k.response_head = oncekey._encode_head(202, concat('oncekey-value:', nonce, E'\n'), ''::bytea);
+    IF FOUND THEN
+        result := 'replaced';
+        PERFORM oncekey._commit_durably();
+        RETURN;
+    END IF;
+    SELECT k.response_status, oncekey._decode_headers(k.response_head), k.response_body INTO status, headers, body
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(nonce) AND k.response_status IS NOT NULL;
+    result := CASE WHEN FOUND THEN 'completed' ELSE 'gone' END;
+END
+$$;
+
 -- Raises the error for a claim that could not be completed. The error aborts the transaction, so that the writes of the
 -- application cannot commit without a record.
 CREATE FUNCTION oncekey._reject_claim() RETURNS boolean LANGUAGE plpgsql AS $$
@@ -237,7 +287,7 @@ END
 $$;
 
 REVOKE ALL ON FUNCTION
-    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_raw,
+    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_raw, oncekey._replace_value,
     oncekey._reject_claim, oncekey._complete_for_gateway,
     oncekey._complete, oncekey.complete, oncekey.complete_text, oncekey.finish, oncekey.release
 FROM PUBLIC;

@@ -84,6 +84,14 @@ async fn invalid_argument_is_named() {
         ];
         let fixed = "token => NULL, body => NULL, ";
         assert_rejections_with(&db, "_complete_raw", fixed, arguments).await;
+        let arguments: &Arguments<'_> = &[
+            ("operation_id", "gen_random_uuid()", &[]),
+            ("nonce", "gen_random_uuid()", &[]),
+            ("final_status", "599", &["199", "600"]),
+            ("header_lines", "''", &invalid_lines),
+            ("ttl", "'1 hour'", &["'0'", "'101 years'"]),
+        ];
+        assert_rejections_with(&db, "_replace_value", "final_body => NULL, ", arguments).await;
         assert_rejections(&db, "release", &[claim]).await;
         assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
         assert_rejections(&db, "_stats", &[("namespace", "'default'", &[])]).await;
