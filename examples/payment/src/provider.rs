@@ -1,11 +1,15 @@
-//! The payment provider client.
+//! The client of the payment provider.
 
-use std::fmt;
 use std::time::Duration;
 
+use axum::BoxError;
 use axum::http::{StatusCode, header};
 use serde::Deserialize;
 use serde_json::json;
+use uuid::Uuid;
+
+/// How long a key can safely be sent again: an hour less than the 24 hours for which many providers remember one.
+pub(crate) const KEY_LIFETIME: Duration = Duration::from_hours(23);
 
 #[derive(Clone)]
 pub(crate) struct Provider {
@@ -13,52 +17,37 @@ pub(crate) struct Provider {
     charges_url: String,
 }
 
-/// The provider's final decision.
+/// The provider's final answer.
+pub(crate) enum Decision {
+    /// Holds the ID of the charge.
+    Charged(String),
+    Declined,
+}
+
 #[derive(Deserialize)]
-pub(crate) struct Charge {
-    /// `None` if the card was declined.
-    pub(crate) id: Option<String>,
-}
-
-/// The call failed, and the card may or may not have been charged.
-pub(crate) struct ProviderError(String);
-
-impl fmt::Display for ProviderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the provider request failed: {}", self.0)
-    }
-}
-
-impl From<reqwest::Error> for ProviderError {
-    fn from(error: reqwest::Error) -> Self {
-        Self(error.to_string())
-    }
+struct Charge {
+    id: String,
 }
 
 impl Provider {
-    pub(crate) fn new(url: &str) -> Result<Self, reqwest::Error> {
-        let client = reqwest::Client::builder().timeout(Duration::from_secs(10)).build()?;
+    pub(crate) fn new(url: &str, timeout: Duration) -> Result<Self, reqwest::Error> {
+        let client = reqwest::Client::builder().timeout(timeout).build()?;
         Ok(Self { client, charges_url: format!("{url}/charges") })
     }
 
-    /// Charges a card. Calls with the same key create only one charge.
-    pub(crate) async fn charge(
-        &self,
-        key: &str,
-        payment: &str,
-        amount: i64,
-        card: &str,
-    ) -> Result<Charge, ProviderError> {
+    /// Charges a card, with the payment's ID as the idempotency key.
+    ///
+    /// After an error, such as a timeout, a 5xx or a 409 for a key that is in use, the card may have been charged.
+    pub(crate) async fn charge(&self, payment: Uuid, amount: i64, card: &str) -> Result<Decision, BoxError> {
         let body = json!({ "payment": payment, "amount": amount, "card": card }).to_string();
-        let request = self.client.post(&self.charges_url).header("idempotency-key", key).body(body);
+        let request = self.client.post(&self.charges_url).header("idempotency-key", payment.to_string()).body(body);
         let response = request.header(header::CONTENT_TYPE, "application/json").send().await?;
         match response.status() {
             StatusCode::CREATED => {
-                let charge = response.bytes().await?;
-                serde_json::from_slice(&charge).map_err(|error| ProviderError(error.to_string()))
+                Ok(Decision::Charged(serde_json::from_slice::<Charge>(&response.bytes().await?)?.id))
             }
-            StatusCode::PAYMENT_REQUIRED => Ok(Charge { id: None }),
-            status => Err(ProviderError(format!("unexpected status {status}"))),
+            StatusCode::PAYMENT_REQUIRED => Ok(Decision::Declined),
+            status => Err(format!("the provider answered {status}").into()),
         }
     }
 }

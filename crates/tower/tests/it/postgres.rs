@@ -219,3 +219,35 @@ async fn transactional_route_follows_the_table_of_retries() {
     }
     oncekey.shutdown().await;
 }
+
+/// The guide's recipe for a payment. Each attempt runs on a new engine, as after a crash.
+#[tokio::test]
+async fn every_attempt_gives_the_provider_the_same_derived_key() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+    let pool = PgPool::connect(&url).await.unwrap();
+    let (provider, calls) = std::sync::mpsc::channel();
+    for (account, commits, status) in [("a", false, 500), ("a", true, 201), ("a", true, 201), ("b", true, 201)] {
+        let (pool, provider) = (pool.clone(), provider.clone());
+        let pay = async move |Extension(attempt): Extension<Attempt>| {
+            provider.send(attempt.derive_key("charge")).unwrap();
+            if !commits {
+                return StatusCode::INTERNAL_SERVER_ERROR;
+            }
+            let mut transaction = pool.begin().await.unwrap();
+            sqlx::query("SELECT pg_current_xact_id()").execute(&mut *transaction).await.unwrap(); // Counts as a write.
+            complete(&mut transaction, &attempt).await.unwrap();
+            transaction.commit().await.unwrap();
+            StatusCode::CREATED
+        };
+        let store = oncekey_tower::postgres::open(&url).await.unwrap();
+        let builder = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id"));
+        let oncekey = builder.route(Route::post("/payments").transactional()).build().await.unwrap();
+        let app = Router::new().route("/payments", post(pay)).layer(oncekey.layer());
+        let request = Request::post("/payments").header("X-Account-Id", account).header("Idempotency-Key", "pay-1");
+        assert_eq!(app.oneshot(request.body(Body::empty()).unwrap()).await.unwrap().status(), status);
+        oncekey.shutdown().await;
+    }
+    let [failed, retry, other_account] = calls.try_iter().collect::<Vec<_>>().try_into().unwrap();
+    assert_eq!(failed, retry);
+    assert_ne!(retry, other_account);
+}

@@ -1,21 +1,17 @@
-//! An in-memory fake payment provider that supports idempotency keys. Special card names trigger
-//! failures. With the `ignore-keys` argument, every call creates a charge.
-//!
-//! - `declined`: always responds with 402.
-//! - `fails`: responds to a key's first call with 500, without charging.
-//! - `hangs`: charges, but never responds to a key's first call.
-//! - `short-delay`: charges, and responds 20 ms later.
+//! A fake payment provider, which keeps its charges in memory and makes one for each idempotency key. The README lists
+//! the cards that make it fail. With the argument `ignore-keys`, every call creates a charge.
 
 use std::collections::HashMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
 use axum::{Json, Router, routing::post};
 use serde_json::{Value, json};
+
+type Answer = (StatusCode, Json<Value>);
 
 #[derive(Clone, Default)]
 struct Provider {
@@ -23,12 +19,11 @@ struct Provider {
     ledger: Arc<Mutex<Ledger>>,
 }
 
-/// All charges, plus the response and call count for each key.
 #[derive(Default)]
 struct Ledger {
     charges: Vec<Value>,
-    responses: HashMap<String, Value>,
-    calls: HashMap<String, u32>,
+    /// The result of each key's first call, and when that call ends.
+    results: HashMap<String, (Answer, Instant)>,
 }
 
 #[tokio::main]
@@ -42,29 +37,40 @@ async fn main() -> io::Result<()> {
     axum::serve(listener, app).await
 }
 
-async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order): Json<Value>) -> Response {
-    let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default().to_owned();
+async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order): Json<Value>) -> Answer {
+    let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default();
     let card = order["card"].as_str().unwrap_or_default().to_owned();
-    let is_first = {
+    let delay = Duration::from_millis(if card == "short-delay" { 20 } else { 0 });
+    let key_in_use = error(StatusCode::CONFLICT, "key in use");
+    let result = {
         let mut ledger = provider.ledger();
-        let calls = ledger.calls.entry(key.clone()).or_default();
-        *calls += 1;
-        *calls == 1
+        match ledger.results.get(key) {
+            Some(_) if provider.ignores_keys => return ledger.charge(&card, order),
+            Some((_, end)) if Instant::now() < *end => return key_in_use,
+            Some((result, _)) => return result.clone(),
+            None => {}
+        }
+        let result = ledger.charge(&card, order);
+        ledger.results.insert(key.to_owned(), (result.clone(), Instant::now() + delay));
+        result
     };
-    if card == "fails" && is_first {
-        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
-    }
-    if card == "declined" {
-        return StatusCode::PAYMENT_REQUIRED.into_response();
-    }
-    let response = provider.ledger().charge(&key, order, provider.ignores_keys);
-    // Delay or withhold the response after charging.
+    // Delay or hide the result of a key's first call, although the card has already been charged or declined.
+    tokio::time::sleep(delay).await;
     match card.as_str() {
-        "short-delay" => tokio::time::sleep(Duration::from_millis(20)).await,
-        "hangs" if is_first => std::future::pending().await,
-        _ => {}
+        "hangs" => std::future::pending().await,
+        "fails" | "declined-later" => error(StatusCode::INTERNAL_SERVER_ERROR, "internal error"),
+        "busy" => key_in_use,
+        _ => result,
     }
-    (StatusCode::CREATED, Json(response)).into_response()
+}
+
+/// Lists all charges.
+async fn charges(State(provider): State<Provider>) -> Json<Value> {
+    Json(json!(provider.ledger().charges))
+}
+
+fn error(status: StatusCode, message: &str) -> Answer {
+    (status, Json(json!({ "error": message })))
 }
 
 impl Provider {
@@ -74,21 +80,12 @@ impl Provider {
 }
 
 impl Ledger {
-    fn charge(&mut self, key: &str, mut order: Value, ignores_keys: bool) -> Value {
-        if let Some(response) = self.responses.get(key)
-            && !ignores_keys
-        {
-            return response.clone();
+    fn charge(&mut self, card: &str, mut order: Value) -> Answer {
+        if card.starts_with("declined") {
+            return error(StatusCode::PAYMENT_REQUIRED, "card declined");
         }
-        let response = json!({ "id": format!("ch_{}", self.charges.len() + 1) });
-        order["id"] = response["id"].clone();
-        self.charges.push(order);
-        self.responses.insert(key.to_owned(), response.clone());
-        response
+        order["id"] = format!("ch_{}", self.charges.len() + 1).into();
+        self.charges.push(order.clone());
+        (StatusCode::CREATED, Json(order))
     }
-}
-
-/// Lists all charges.
-async fn charges(State(provider): State<Provider>) -> Json<Value> {
-    Json(json!(provider.ledger().charges))
 }

@@ -1,140 +1,110 @@
-//! Kills the example at random times under load. The numbers of charges, payments and completed
-//! records must agree.
+//! Kills two processes of the example at random times, while impatient clients send duplicates to both.
+//!
+//! Each key has an amount of its own, so the provider's list shows how often each key was charged.
 
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::{Client, Postgres, TEST_TIMEOUT, by_tier};
-use tokio::sync::Semaphore;
-use tokio::task::JoinSet;
-use tokio::time::timeout;
+use futures_util::future::join_all;
+use oncekey_testkit::{Client, TEST_TIMEOUT};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
 
-use crate::{Counts, Fixture, pay, payment};
+use crate::{Fixture, WITH_TASK, payment};
 
-/// Half of the clients start by retrying keys that got no response.
-const CLIENTS: usize = 8;
+const CLIENTS: usize = 4;
+const CARDS: [&str; 5] = ["short-delay", "short-delay", "short-delay", "fails", "busy"];
 
-/// On a busy machine a live process may lose its lease, which must also be safe.
-const LEASE: Duration = Duration::from_millis(300);
-
-/// This card delays the provider's response, so many kills fall between a charge and its response.
-const CARD: &str = "short-delay";
-
-/// Each key that was sent, with the response body if the client received one.
-type ClientLog = BTreeMap<String, Option<String>>;
-
-fn record(sent: &mut ClientLog, key: String, body: Option<String>) {
-    let known = sent.entry(key).or_default();
-    assert!(known.is_none() || body.is_none() || *known == body, "two responses for one key: {known:?}, {body:?}");
-    *known = body.or(known.take());
+#[derive(Default)]
+struct Load {
+    last_key: Cell<i64>,
+    is_over: Cell<bool>,
+    /// The charge that each key's clients were told of.
+    confirmed: RefCell<BTreeMap<i64, String>>,
+    progress: Notify,
 }
 
-/// Sends `retries` and then new keys until the process dies, adding a `paid` permit per payment.
-async fn run_client(
-    address: SocketAddr,
-    retries: Vec<String>,
-    next_key: Arc<AtomicU32>,
-    paid: Arc<Semaphore>,
-) -> Vec<(String, Option<String>)> {
-    let client = Client::new(address);
-    let mut sent = Vec::new();
-    let mut retries = retries.into_iter();
-    loop {
-        let key = retries.next().unwrap_or_else(|| format!("pay-{}", next_key.fetch_add(1, Ordering::Relaxed)));
-        let body = loop {
-            match client.call(&payment(&key, CARD)).await {
-                Ok(response) if response.status == 201 => break response.body,
-                // Still in progress, or the attempt lost its lease and did not commit.
-                Ok(response) => assert!(matches!(response.status.as_u16(), 202 | 500 | 502 | 503), "{response:?}"),
-                Err(_) => {
-                    sent.push((key, None));
-                    return sent;
+impl Load {
+    /// Makes one payment after another. It gives every third one up after a single try.
+    async fn run_client(&self, addresses: [SocketAddr; 2]) {
+        while !self.is_over.get() {
+            let key = self.last_key.replace(self.last_key.get() + 1) + 1;
+            let mut patience = Duration::from_millis(fastrand::u64(5..60));
+            loop {
+                _ = timeout(patience, join_all(addresses.map(|address| self.send(address, key)))).await;
+                if key % 3 == 0 || self.confirmed.borrow().contains_key(&key) {
+                    break;
                 }
+                patience = TEST_TIMEOUT.min(patience * 2);
+                sleep(Duration::from_millis(20)).await;
             }
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        };
-        sent.push((key, Some(String::from_utf8_lossy(&body).into_owned())));
-        paid.add_permits(1);
-    }
-}
-
-/// Runs the example under load and kills it after a random number of payments and a random delay.
-async fn round(fixture: &Fixture, sent: &mut ClientLog, next_key: &Arc<AtomicU32>) {
-    let (mut process, address) = fixture.start(LEASE).await;
-    let payments_before_kill = getrandom::u32().unwrap() % 8;
-    let delay = Duration::from_micros(250) * (getrandom::u32().unwrap() % 256);
-    let paid = Arc::new(Semaphore::new(0));
-    let pending_keys: Vec<_> = sent.iter().filter(|(_, body)| body.is_none()).map(|(key, _)| key.clone()).collect();
-    let mut clients = JoinSet::new();
-    for n in 0..CLIENTS {
-        // The even-numbered clients share the pending keys among them.
-        let retries = if n % 2 == 0 {
-            pending_keys.iter().skip(n / 2).step_by(CLIENTS / 2).cloned().collect()
-        } else {
-            Vec::new()
-        };
-        clients.spawn(run_client(address, retries, next_key.clone(), paid.clone()));
-    }
-    let permits = timeout(TEST_TIMEOUT, paid.acquire_many(payments_before_kill)).await.unwrap().unwrap();
-    // Sleep so that the kill is not aligned with any event.
-    tokio::time::sleep(delay).await;
-    process.kill9().await.unwrap();
-    drop(permits);
-    for (key, body) in clients.join_all().await.into_iter().flatten() {
-        record(sent, key, body);
-    }
-}
-
-/// Performs `kills` kills and returns the first inconsistency.
-async fn run_kills(fixture: &Fixture, kills: u32) -> Result<(), String> {
-    let mut sent = ClientLog::new();
-    let next_key = Arc::default();
-    for n in 0..kills {
-        round(fixture, &mut sent, &next_key).await;
-        if let Some(payment) = fixture.charged_twice().await {
-            return Err(format!("after kill {n}: payment {payment} was charged twice"));
         }
     }
-    let (_process, address) = fixture.start(LEASE).await;
-    for key in sent.keys().cloned().collect::<Vec<_>>() {
-        let response = pay(address, &key, CARD).await;
-        record(&mut sent, key, Some(String::from_utf8_lossy(&response.body).into_owned()));
+
+    async fn send(&self, address: SocketAddr, key: i64) {
+        let request = payment(&key.to_string(), key, CARDS[key as usize % CARDS.len()]);
+        let Ok(response) = Client::new(address).call(&request).await else { return };
+        if response.status == 201 {
+            let charge = response.json()["charge"].as_str().unwrap().to_owned();
+            assert_eq!(*self.confirmed.borrow_mut().entry(key).or_insert(charge.clone()), charge);
+            self.progress.notify_waiters();
+        } else {
+            let is_temporary = response.status.is_server_error() || response.problem() == Some("in-progress");
+            assert!(response.status == 202 || is_temporary, "{response:?}");
+        }
     }
-    let counts = fixture.counts().await;
-    let keys = sent.len();
-    if counts == Counts::all(keys) && fixture.charged_twice().await.is_none() {
-        Ok(())
-    } else {
-        Err(format!("{keys} keys, but found {counts:?}"))
+}
+
+/// Runs the load through `kills` kills. Returns the number of surplus charges, and checks the rest if there are none.
+async fn count_double_charges(fixture: &Fixture, kills: usize) -> usize {
+    let addresses = [(); 2].map(|()| oncekey_testkit::free_address().unwrap());
+    let start = async |index: usize| {
+        let port = addresses[index].port().to_string();
+        fixture.start(&[WITH_TASK[0], ("PORT", &port)]).await.0
+    };
+    let (mut processes, load) = ([start(0).await, start(1).await], Load::default());
+    tokio::join!(join_all((0..CLIENTS).map(|_| load.run_client(addresses))), async {
+        for _ in 0..kills {
+            timeout(TEST_TIMEOUT, load.progress.notified()).await.expect("no payment succeeds");
+            // Sleep so that the kill is not aligned with any event.
+            sleep(Duration::from_millis(fastrand::u64(0..30))).await;
+            let index = fastrand::usize(0..2);
+            processes[index].kill9().await.unwrap();
+            processes[index] = start(index).await;
+        }
+        load.is_over.set(true);
+    });
+
+    // Replace both processes, so that no abandoned request can still save a payment during the checks.
+    for process in &mut processes {
+        process.kill9().await.unwrap();
     }
+    let _process = start(0).await;
+    fixture.wait_for_sql("SELECT bool_and(status = 'paid') FROM payments").await;
+
+    let charges = fixture.charges().await;
+    let by_key: BTreeMap<_, _> = charges.iter().map(|(key, _, charge)| (key, charge)).collect();
+    eprintln!(
+        "{} charges for {} keys, of which {} were confirmed",
+        charges.len(),
+        by_key.len(),
+        load.confirmed.borrow().len()
+    );
+    if charges.len() == by_key.len() {
+        assert_eq!(charges, fixture.payments().await);
+        assert!(load.confirmed.borrow().iter().all(|(key, charge)| by_key[key] == charge));
+    }
+    charges.len() - by_key.len()
 }
 
-/// Returns the number of kills: 12 by default, and 60 under `cargo xtask test --full`.
-#[expect(clippy::disallowed_methods, reason = "the environment controls the test length")]
-fn kills() -> u32 {
-    std::env::var("ONCEKEY_TEST_KILLS").ok().map_or(by_tier(12, 60), |kills| kills.parse().unwrap())
+#[tokio::test]
+async fn each_key_has_one_charge_and_one_paid_row_after_100_kills() {
+    assert_eq!(count_double_charges(&Fixture::new().await, 100).await, 0);
 }
 
-async fn assert_consistent(server: &Postgres, kills: u32) {
-    let fixture = Fixture::new(server).await;
-    assert_eq!(run_kills(&fixture, kills).await, Ok(()));
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn charges_payments_and_records_agree_after_kills() {
-    assert_consistent(&POSTGRES_18, kills()).await;
-    assert_consistent(&POSTGRES_15, kills() / 4).await;
-}
-
-/// Negative control: the test must detect a double charge if the provider ignores keys, which is
-/// equivalent to sending a new key on every attempt.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn control_unstable_key_causes_double_charge() {
-    let fixture = Fixture::with_provider_args(&POSTGRES_18, &["ignore-keys"]).await;
-    let result = run_kills(&fixture, 60).await;
-    assert!(result.is_err(), "none of 60 kills fell between a charge and its commit");
+#[tokio::test]
+async fn control_provider_that_ignores_keys_charges_twice() {
+    assert_ne!(count_double_charges(&Fixture::with_provider_args(&["ignore-keys"]).await, 10).await, 0);
 }

@@ -1,107 +1,85 @@
-//! README scenarios and crash tests. Each payment must charge the card once.
+//! The README's scenarios, its clients and crash tests. Each payment must charge the card once.
 
-#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
-
+mod clients;
 mod crashes;
 mod interruptions;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::process::Command;
-use std::time::Duration;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Client, FaultProxy, Postgres, Process, TestRequest, TestResponse, wait_until};
+use oncekey_testkit::{Client, FaultProxy, Process, TestRequest, TestResponse, wait_until};
 use oncekey_verify::{Status, Verifier};
-use tokio::task::JoinSet;
-use tokio_postgres::NoTls;
+use sqlx::PgPool;
+
+/// Makes the task for abandoned payments run often. By default, it does not run during a test.
+const WITH_TASK: &[(&str, &str)] = &[("RETRY_INTERVAL_MS", "100")];
 
 /// A database and a provider that survive restarts of the example.
 struct Fixture {
     url: String,
-    database: tokio_postgres::Client,
-    _driver: JoinSet<()>,
+    pool: PgPool,
     _provider: Process,
     provider: SocketAddr,
     /// Sits between the example and the provider.
     proxy: FaultProxy,
 }
 
-#[derive(Debug, PartialEq)]
-struct Counts {
-    charges: usize,
-    payments: usize,
-    /// Payments that have a charge.
-    paid: usize,
-    /// Completed records with status 201.
-    records: usize,
-}
-
-impl Counts {
-    /// Returns the counts after `count` successful payments.
-    fn all(count: usize) -> Self {
-        Self { charges: count, payments: count, paid: count, records: count }
-    }
-}
-
 impl Fixture {
-    async fn new(server: &Postgres) -> Self {
-        Self::with_provider_args(server, &[]).await
+    async fn new() -> Self {
+        Self::with_provider_args(&[]).await
     }
 
-    async fn with_provider_args(server: &Postgres, args: &[&str]) -> Self {
-        let url = server.url(&server.database().await.unwrap());
-        let (database, driver) = connect(&url).await;
+    async fn with_provider_args(args: &[&str]) -> Self {
+        let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+        let pool = PgPool::connect(&url).await.unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_provider"));
-        command.arg("127.0.0.1:0").args(args);
-        let (process, provider) = start_server(&mut command).await;
-        let proxy = FaultProxy::start(provider).await;
-        Self { url, database, _driver: driver, _provider: process, provider, proxy }
+        let (process, provider) = start_server(command.arg("127.0.0.1:0").args(args)).await;
+        Self { url, pool, _provider: process, provider, proxy: FaultProxy::start(provider).await }
     }
 
-    async fn start(&self, lease: Duration) -> (Process, SocketAddr) {
+    async fn start(&self, settings: &[(&str, &str)]) -> (Process, SocketAddr) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_example-payment"));
-        command.env("PORT", "0").env("DATABASE_URL", &self.url).env("LEASE_MS", lease.as_millis().to_string());
-        start_server(command.env("PROVIDER_URL", self.proxy.url())).await
+        command.env("PORT", "0").env("DATABASE_URL", &self.url).env("PROVIDER_URL", self.proxy.url());
+        command.env("RETRY_INTERVAL_MS", "3600000").env("PROVIDER_TIMEOUT_MS", "3600000");
+        start_server(command.envs(settings.iter().copied())).await
     }
 
-    /// Returns the operation ID of each charge.
-    async fn charged_payments(&self) -> Vec<String> {
-        let response = Client::new(self.provider).call(&TestRequest::get("/charges")).await.unwrap();
-        response.json().as_array().unwrap().iter().map(|charge| charge["payment"].to_string()).collect()
+    /// Returns the amount, the payment's ID and the charge's ID of each of the provider's charges, sorted.
+    async fn charges(&self) -> Vec<(i64, String, String)> {
+        let list = Client::new(self.provider).call(&TestRequest::get("/charges")).await.unwrap().json();
+        let fields = list.as_array().unwrap().iter().map(|charge| {
+            let text = |name| charge[name].as_str().unwrap().to_owned();
+            (charge["amount"].as_i64().unwrap(), text("payment"), text("id"))
+        });
+        let mut charges: Vec<_> = fields.collect();
+        charges.sort();
+        charges
     }
 
-    async fn counts(&self) -> Counts {
-        let counts = "SELECT (SELECT count(*) FROM payments), \
-                      (SELECT count(*) FROM payments WHERE state = 'paid'), \
-                      (SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'completed' AND response_status = 201)";
-        let row = self.database.query_one(counts, &[]).await.unwrap();
-        let count = |column: usize| usize::try_from(row.get::<_, i64>(column)).unwrap();
-        Counts { charges: self.charged_payments().await.len(), payments: count(0), paid: count(1), records: count(2) }
+    /// Returns the same fields as [`charges`](Self::charges) for each payment that is not declined.
+    async fn payments(&self) -> Vec<(i64, String, String)> {
+        let select = "SELECT amount, id::text, coalesce(charge, '') FROM payments WHERE status <> 'declined'";
+        let mut payments: Vec<_> = sqlx::query_as(select).fetch_all(&self.pool).await.unwrap();
+        payments.sort();
+        payments
     }
 
-    /// Returns a payment that was charged more than once, if any.
-    async fn charged_twice(&self) -> Option<String> {
-        let mut payments = BTreeSet::new();
-        self.charged_payments().await.into_iter().find(|payment| !payments.insert(payment.clone()))
+    /// Asserts that the provider has `count` charges, and that they are exactly the example's payments.
+    async fn assert_paid(&self, count: usize) {
+        let charges = self.charges().await;
+        assert_eq!((charges.len(), charges), (count, self.payments().await));
     }
 
     async fn wait_for_charge(&self) {
-        wait_until("a charge", async || (!self.charged_payments().await.is_empty()).then_some(())).await;
+        wait_until("a charge", async || (!self.charges().await.is_empty()).then_some(())).await;
     }
 
     /// Polls until `query` returns true.
-    async fn wait_for_sql(&self, query: &str) {
-        wait_until(query, async || self.database.query_one(query, &[]).await.unwrap().get::<_, bool>(0).then_some(()))
-            .await;
+    async fn wait_for_sql(&self, query: &'static str) {
+        let is_true = async || sqlx::query_scalar::<_, bool>(query).fetch_one(&self.pool).await.unwrap().then_some(());
+        wait_until(query, is_true).await;
     }
-}
-
-async fn connect(url: &str) -> (tokio_postgres::Client, JoinSet<()>) {
-    let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
-    let mut driver = JoinSet::new();
-    driver.spawn(async move { drop(connection.await) });
-    (client, driver)
 }
 
 async fn start_server(command: &mut Command) -> (Process, SocketAddr) {
@@ -111,55 +89,66 @@ async fn start_server(command: &mut Command) -> (Process, SocketAddr) {
     (process, address)
 }
 
-fn payment(key: &str, card: &str) -> TestRequest {
-    let order = format!(r#"{{"amount":1250,"card":"{card}"}}"#);
-    TestRequest::post("/payments").scope("acc-1").key(key).json(order)
+fn payment(key: &str, amount: i64, card: &str) -> TestRequest {
+    TestRequest::post("/payments").scope("acc-1").key(key).json(format!(r#"{{"amount":{amount},"card":"{card}"}}"#))
 }
 
-/// Retries with the same key until the response is final.
-async fn pay(address: SocketAddr, key: &str, card: &str) -> TestResponse {
-    let client = Client::new(address);
-    wait_until("a final response", async || {
-        let response = client.call(&payment(key, card)).await.unwrap();
-        (!matches!(response.status.as_u16(), 202 | 500 | 502 | 503)).then_some(response)
-    })
-    .await
+/// Sends a payment whose key is the name of its card.
+async fn pay(address: SocketAddr, card: &str) -> TestResponse {
+    Client::new(address).call(&payment(card, 1250, card)).await.unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn payment_is_charged_once_and_replayed() {
-    let fixture = Fixture::new(&POSTGRES_15).await;
-    let (_process, address) = fixture.start(Duration::from_secs(5)).await;
-    let client = Client::new(address);
-    let first = client.call(&payment("pay-1", "visa")).await.unwrap();
-    assert_eq!((first.status.as_u16(), &first.body[..]), (201, &br#"{"payment":1,"charge":"ch_1"}"#[..]));
-    let retry = client.call(&payment("pay-1", "visa")).await.unwrap();
-    assert_eq!((retry.is_replay(), &retry.body), (true, &first.body));
+async fn poll(address: SocketAddr, account: &str, accepted: &TestResponse) -> u16 {
+    let request = TestRequest::get(accepted.header("location").unwrap()).scope(account);
+    Client::new(address).call(&request).await.unwrap().status.as_u16()
+}
 
-    // A declined payment is final too.
-    for replay in [false, true] {
-        let declined = client.call(&payment("pay-2", "declined")).await.unwrap();
-        assert_eq!((declined.status.as_u16(), declined.is_replay()), (402, replay));
+#[tokio::test]
+async fn only_a_decision_of_the_provider_ends_a_payment() {
+    let fixture = Fixture::new().await;
+    let (_process, address) = fixture.start(&[]).await;
+    let (_impatient, impatient) = fixture.start(&[("PROVIDER_TIMEOUT_MS", "500")]).await;
+    for (card, status, polled) in
+        [("hangs", 201, 200), ("fails", 201, 200), ("busy", 201, 200), ("declined-later", 402, 402)]
+    {
+        let accepted = pay(if card == "hangs" { impatient } else { address }, card).await;
+        assert_eq!((accepted.status.as_u16(), poll(address, "acc-1", &accepted).await), (202, 202), "{card}");
+        fixture.wait_for_charge().await;
+        for is_replay in [false, true] {
+            let retry = pay(address, card).await;
+            assert_eq!((retry.status.as_u16(), retry.is_replay()), (status, is_replay), "{card}");
+            assert_eq!(retry.json()["id"], accepted.json()["id"], "{card}");
+        }
+        assert_eq!((poll(address, "acc-1", &accepted).await, poll(address, "acc-2", &accepted).await), (polled, 404));
     }
+    assert_eq!(Client::new(address).call(&payment("invalid", 0, "visa")).await.unwrap().status, 422);
+    fixture.assert_paid(3).await;
+}
 
-    // A provider error commits nothing, so the retry calls the provider again.
-    let failed = client.call(&payment("pay-3", "fails")).await.unwrap();
-    assert_eq!(failed.status, 502);
-    assert_eq!(pay(address, "pay-3", "fails").await.status, 201);
-    assert_eq!(
-        client.call(&TestRequest::post("/payments").scope("acc-1").json("{}")).await.unwrap().problem(),
-        Some("key-missing")
-    );
-    assert_eq!(fixture.counts().await, Counts { charges: 2, payments: 3, paid: 2, records: 2 });
+#[tokio::test]
+async fn payment_that_the_provider_may_have_forgotten_is_reported_instead_of_sent() {
+    let fixture = Fixture::with_provider_args(&["ignore-keys"]).await;
+    let (_process, address) = fixture.start(&[]).await;
+    assert_eq!(pay(address, "fails").await.status, 202);
+    sqlx::query("UPDATE payments SET created_at = now() - interval '24 hours'").execute(&fixture.pool).await.unwrap();
+
+    let (with_task, _) = fixture.start(WITH_TASK).await;
+    with_task.stdout().wait_for("too old to send again").await.unwrap();
+    assert_eq!(pay(address, "fails").await.status, 202);
+
+    sqlx::query("UPDATE payments SET status = 'paid', charge = 'ch_1'").execute(&fixture.pool).await.unwrap();
+    assert_eq!(pay(address, "fails").await.status, 201);
+    fixture.assert_paid(1).await;
 }
 
 #[tokio::test]
 async fn example_passes_verify() {
-    let fixture = Fixture::new(&POSTGRES_15).await;
-    let (_process, address) = fixture.start(Duration::from_mins(1)).await;
+    let fixture = Fixture::new().await;
+    let (_process, address) = fixture.start(WITH_TASK).await;
     let request = axum::http::Request::post("/payments").header("Content-Type", "application/json");
     let request = request.body(r#"{"amount":1250,"card":"visa"}"#.into()).unwrap();
     let report = Verifier::builder(format!("http://{address}")).request(request).build().unwrap().run().await;
     assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
-    assert_eq!(fixture.charged_twice().await, None);
+    fixture.wait_for_sql("SELECT bool_and(status = 'paid') FROM payments").await;
+    assert_eq!(fixture.charges().await, fixture.payments().await);
 }
