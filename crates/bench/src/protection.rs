@@ -11,16 +11,19 @@ pub(crate) struct Protection {
 }
 
 const TRANSACTIONAL: &str = "handwritten-transactional";
+const TWO_STEPS: &str = "handwritten-two-steps";
 const AT_MOST_ONCE: &str = "handwritten-at-most-once";
 
 pub(crate) const NONE: Protection = Protection { name: "None", keys: "none", compared_with: None };
 
 /// The variants of the axum application.
-pub(crate) const AXUM: [Protection; 6] = [
+pub(crate) const AXUM: [Protection; 8] = [
     NONE,
     Protection { name: "Handwritten table, transactional", keys: TRANSACTIONAL, compared_with: None },
-    Protection { name: "**Library**", keys: "library", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "**Library, `run`**", keys: "library", compared_with: Some(TRANSACTIONAL) },
     Protection { name: "**Layer, transactional**", keys: "transactional", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "Handwritten table, two steps", keys: TWO_STEPS, compared_with: None },
+    Protection { name: "**Library, `run_then`**", keys: "library-two-steps", compared_with: Some(TWO_STEPS) },
     Protection { name: "Handwritten table, at-most-once", keys: AT_MOST_ONCE, compared_with: None },
     Protection { name: "**Layer, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
 ];

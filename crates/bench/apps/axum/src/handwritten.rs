@@ -14,7 +14,7 @@ use crate::orders::{Error, OrderRequest, Reply};
 pub(crate) const TABLE: &str = "
     CREATE TABLE handwritten_keys (
         account_id TEXT, key TEXT, request_hash BYTEA NOT NULL, status INTEGER, location TEXT, body BYTEA,
-        expires_at TIMESTAMPTZ NOT NULL DEFAULT now() + '48 hours', PRIMARY KEY (account_id, key)
+        expires_at TIMESTAMPTZ NOT NULL DEFAULT now() + '48 hours', order_id BIGINT, PRIMARY KEY (account_id, key)
     );
     CREATE INDEX ON handwritten_keys (expires_at)";
 
@@ -38,6 +38,31 @@ pub(crate) async fn transactional(State(pool): State<PgPool>, request: OrderRequ
     let reply = request.insert(&mut transaction).await?;
     record(&mut transaction, &request, &reply).await?;
     transaction.commit().await?;
+    Ok(reply.into_response())
+}
+
+/// Commits the key with the order's ID, and records the response afterwards. Until then, a retry continues with that ID.
+pub(crate) async fn two_steps(State(pool): State<PgPool>, request: OrderRequest) -> Result<Response, Error> {
+    const SAVE: &str = "UPDATE handwritten_keys SET order_id = $3 WHERE account_id = $1 AND key = $2";
+    const LOAD: &str = "SELECT order_id FROM handwritten_keys WHERE account_id = $1 AND key = $2";
+
+    let OrderRequest { account, key, .. } = &request;
+    let mut transaction = pool.begin().await?;
+    let order_id = match claim(&mut transaction, &request).await? {
+        None => {
+            let order_id = request.insert_row(&mut transaction).await?;
+            sqlx::query(SAVE).bind(account).bind(key).bind(order_id).execute(&mut *transaction).await?;
+            order_id
+        }
+        Some(unfinished) if unfinished.status() == StatusCode::CONFLICT => {
+            sqlx::query_scalar(LOAD).bind(account).bind(key).fetch_one(&mut *transaction).await?
+        }
+        Some(response) => return Ok(response),
+    };
+    transaction.commit().await?;
+
+    let reply = request.reply(order_id)?;
+    record(&mut *pool.acquire().await?, &request, &reply).await?;
     Ok(reply.into_response())
 }
 

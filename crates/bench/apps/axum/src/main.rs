@@ -1,9 +1,10 @@
 //! An orders API on axum and sqlx. Its arguments are a database URL, a pool size, and what protects its orders:
 //!
 //! - `none`;
-//! - `library`, the crate `oncekey`;
+//! - `library` or `library-two-steps`, the methods `run` and `run_then` of the crate `oncekey`;
 //! - `transactional` or `at-most-once`, the modes of the layer;
-//! - `handwritten-transactional` or `handwritten-at-most-once`, a table of keys with the same guarantee.
+//! - `handwritten-transactional`, `handwritten-two-steps` or `handwritten-at-most-once`, a table of keys with the same
+//!   guarantee.
 //!
 //! It is a package of its own, so that it has only the dependencies and features that such an application has.
 
@@ -30,15 +31,17 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let (handler, route) = match keys.as_str() {
         "none" => (post(orders::create), None),
-        "library" => {
+        "library" | "library-two-steps" => {
             let once = Once::new(pool.clone());
             once.install().await?;
-            (post(orders::create_once).with_state(once), None)
+            let handler = if keys == "library" { post(orders::create_once) } else { post(orders::create_then_reply) };
+            (handler.with_state(once), None)
         }
         "at-most-once" => (post(orders::create), Some(Route::post("/orders"))),
         "transactional" => (post(orders::create_with_claim), Some(Route::post("/orders").transactional())),
         "handwritten-at-most-once" => (post(handwritten::at_most_once), None),
         "handwritten-transactional" => (post(handwritten::transactional), None),
+        "handwritten-two-steps" => (post(handwritten::two_steps), None),
         _ => return Err(format!("unknown protection {keys:?}").into()),
     };
     let mut app = Router::new().route("/orders", handler).with_state(pool);

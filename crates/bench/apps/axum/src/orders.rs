@@ -19,14 +19,14 @@ pub(crate) const TABLE: &str = "
         amount BIGINT NOT NULL, currency TEXT NOT NULL
     )";
 
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Deserialize, Serialize)]
 struct Order {
     items: Vec<Item>,
     amount: i64,
     currency: String,
 }
 
-#[derive(Deserialize, Serialize)]
+#[derive(Clone, Deserialize, Serialize)]
 struct Item {
     sku: String,
     qty: u32,
@@ -41,6 +41,7 @@ struct PlacedOrder<'a> {
 }
 
 /// A valid request for an order.
+#[derive(Clone)]
 pub(crate) struct OrderRequest {
     pub(crate) account: String,
     pub(crate) key: String,
@@ -95,15 +96,23 @@ impl IntoResponse for Error {
 }
 
 impl OrderRequest {
-    /// Inserts the order in the caller's transaction.
+    /// Inserts the order in the caller's transaction, and returns its response.
     pub(crate) async fn insert(&self, transaction: &mut PgConnection) -> Result<Reply, Error> {
+        self.reply(self.insert_row(transaction).await?)
+    }
+
+    /// Inserts the order in the caller's transaction, and returns its ID.
+    pub(crate) async fn insert_row(&self, transaction: &mut PgConnection) -> Result<i64, Error> {
         const INSERT: &str = "INSERT INTO orders (account_id, request_key, items, amount, currency) \
             VALUES ($1, $2, $3::jsonb, $4, $5) RETURNING id";
         let Self { account, key, order, .. } = self;
         let items = serde_json::to_string(&order.items)?;
         let insert = sqlx::query_scalar(INSERT).bind(account).bind(key).bind(items);
-        let order_id = insert.bind(order.amount).bind(&order.currency).fetch_one(transaction).await?;
-        let body = serde_json::to_vec(&PlacedOrder { order_id, order, status: "created" })?;
+        Ok(insert.bind(order.amount).bind(&order.currency).fetch_one(transaction).await?)
+    }
+
+    pub(crate) fn reply(&self, order_id: i64) -> Result<Reply, Error> {
+        let body = serde_json::to_vec(&PlacedOrder { order_id, order: &self.order, status: "created" })?;
         Ok(Reply { status: StatusCode::CREATED, location: format!("/orders/{order_id}"), body })
     }
 
@@ -125,6 +134,12 @@ pub(crate) async fn create(State(pool): State<PgPool>, request: OrderRequest) ->
 pub(crate) async fn create_once(State(once): State<Once<PgPool>>, request: Idempotent<OrderRequest>) -> Response {
     let account = request.account.clone();
     request.run(&once, account, async |transaction, request| request.insert(transaction).await).await
+}
+
+/// The handler of the library's `run_then`. Its second closure only builds the response.
+pub(crate) async fn create_then_reply(State(once): State<Once<PgPool>>, request: Idempotent<OrderRequest>) -> Response {
+    let order = request.clone();
+    request.run_then(&once, &order.account, async |tx, _| order.insert_row(tx).await, async |id| order.reply(id)).await
 }
 
 /// The handler of the layer's transactional route.
