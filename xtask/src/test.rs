@@ -2,6 +2,7 @@
 //!
 //! cargo-nextest runs the tests. `.config/nextest.toml` assigns them to tiers and sets the timeouts.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -343,7 +344,7 @@ fn doc() -> Result {
 }
 
 /// Checks the feature sets that users build: the gateway without test features, and both libraries
-/// with no feature and with each feature alone.
+/// with no feature and with each feature alone. Also checks the oldest dependencies that the crate `oncekey` accepts.
 fn features() -> Result {
     workspace::run(cargo().args(["check", "--package", "oncekey-gateway"]))?;
     let metadata = workspace::metadata()?;
@@ -353,7 +354,33 @@ fn features() -> Result {
             workspace::run(cargo().args(check))?;
         }
     }
-    Ok(())
+    oldest_dependencies(&metadata)
+}
+
+/// Checks an application that has the oldest allowed version of each required dependency of `oncekey` and `core`.
+fn oldest_dependencies(metadata: &serde_json::Value) -> Result {
+    let packages = metadata["packages"].as_array().into_iter().flatten();
+    let packages = packages.filter(|package| package["name"] == "oncekey" || package["name"] == "oncekey-core");
+    let mut entries = BTreeSet::from([format!("oncekey.path = '{}'\n", root().join("crates/oncekey").display())]);
+    for dependency in packages.filter_map(|package| package["dependencies"].as_array()).flatten() {
+        if dependency["kind"].is_null() && dependency["optional"] == false && dependency["path"].is_null() {
+            let version = oldest_version(dependency["req"].as_str().unwrap_or_default());
+            entries
+                .insert(format!("{} = {{ version = '={version}', default-features = false }}\n", dependency["name"]));
+        }
+    }
+    let directory = workspace::target_dir()?.join("oldest-dependencies");
+    let manifest = "[workspace]\n[package]\nname = 'application'\nedition = '2024'\n[dependencies]\n";
+    fs::create_dir_all(directory.join("src"))?;
+    fs::write(directory.join("src/lib.rs"), "")?;
+    fs::write(directory.join("Cargo.toml"), manifest.to_owned() + &String::from_iter(entries))?;
+    workspace::run(cargo().arg("check").current_dir(directory))
+}
+
+/// Returns the lower bound of a version requirement, such as `1.2.0` for `^1.2`.
+fn oldest_version(requirement: &str) -> String {
+    let bound = requirement.trim_start_matches(['^', '>', '=']).split(',').next().unwrap_or_default();
+    bound.split('.').chain(["0", "0"]).take(3).collect::<Vec<_>>().join(".")
 }
 
 fn library_features<'a>(metadata: &'a serde_json::Value, name: &str) -> Vec<&'a str> {
