@@ -200,7 +200,8 @@ impl FromStr for OperationId {
     type Err = InvalidOperationId;
 
     fn from_str(text: &str) -> Result<Self, InvalidOperationId> {
-        let id = text.parse::<Hyphenated>().map_err(|_| InvalidOperationId)?;
-        Ok(Self(id.into_uuid().into_bytes()))
+        // Accept only the hyphenated form. The other forms of a UUID have other lengths.
+        let id = Uuid::try_parse(text).ok().filter(|_| text.len() == Hyphenated::LENGTH);
+        Ok(Self(id.ok_or(InvalidOperationId)?.into_bytes()))
     }
 }
