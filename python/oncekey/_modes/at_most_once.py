@@ -60,7 +60,7 @@ class AtMostOnceExecution(Execution):
             if found.result != "claimed":
                 return found
             if claim.is_takeover:
-                _metrics.takeovers.inc()
+                _metrics.takeovers.add(1)
             self._held = claim
             return None
         finally:
@@ -164,7 +164,7 @@ class AtMostOnceExecution(Execution):
 
 
 def report_rejection(operation_id: str) -> None:
-    _metrics.fenced_writes.inc()
+    _metrics.fenced_writes.add(1)
     logger.warning(
         "outcome rejected: operation %s was retried, resolved or purged while it ran. Check for a second effect.",
         operation_id,

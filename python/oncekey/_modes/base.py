@@ -121,7 +121,7 @@ class Execution(ABC):
         if self._identity is not None:
             self._operation = Operation(self._identity.operation_id, self._identity.scope, self.attempt)
         if self._operation is not None:
-            _metrics.executions_in_flight.inc()
+            _metrics.executions_in_flight.add(1)
         return True
 
     def operation(self) -> Operation:
@@ -158,14 +158,14 @@ class Execution(ABC):
             self.store.was_active = True
             if self._operation is not None:
                 overhead = self._claim_seconds + time.perf_counter() - started
-                _metrics.histogram(_metrics.overhead_duration, self.route).observe(overhead)
+                _metrics.overhead_duration.observe(overhead, self.route)
 
     def _stop_running(self) -> float:
         self.state = State.FINISHED
         now = time.perf_counter()
         if self._operation is not None:
-            _metrics.executions_in_flight.dec()
-            _metrics.histogram(_metrics.execution_duration, self.route).observe(now - self._claimed_at)
+            _metrics.executions_in_flight.add(-1)
+            _metrics.execution_duration.observe(now - self._claimed_at, self.route)
         return now
 
     def declared_outcome(self, response: Response | None) -> Outcome | None:
@@ -184,7 +184,7 @@ class Execution(ABC):
     def reject(self, problem: ProblemError) -> Response:
         """Counts a problem in the metrics, and returns it as the response for the client."""
         self._count(_PROBLEM_OUTCOMES.get(problem.code, "rejected"))
-        _metrics.problems.labels(self.route, problem.code).inc()
+        _metrics.problems.add(1, self.route, problem.code)
         operation_id = self._identity.operation_id if self._identity else None
         response = problem.render(self.settings, operation_id, as_page=self.request.is_navigation)
         response.headers += self._echoed_key()
@@ -328,7 +328,7 @@ class Execution(ABC):
         logger.warning("database call %r failed for operation %s on %s: %s", op, operation_id, self.route, description)
 
     def _count(self, outcome: str) -> None:
-        _metrics.counter(_metrics.requests, self.route, outcome).inc()
+        _metrics.requests.add(1, self.route, outcome)
 
 
 def _fingerprint(request: _core.Request, settings: Settings, recipe: str) -> bytes:

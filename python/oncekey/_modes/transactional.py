@@ -237,10 +237,10 @@ class TransactionalExecution(Execution):
             # SQLSTATE class 40 means a serialization failure or a deadlock, so nothing was committed.
             if sqlstate(error).startswith("40"):
                 raise ProblemError("not-committed") from None
-            _metrics.store_errors.inc()
+            _metrics.store_errors.add(1)
             raise ProblemError("store-unavailable", _UNCONFIRMED if op == "complete" else None) from None
         finally:
-            _metrics.histogram(_metrics.store_duration, op).observe(time.perf_counter() - started)
+            _metrics.store_duration.observe(time.perf_counter() - started, op)
 
     def _count_execution(self, outcome: str) -> None:
         if self._operation is not None:

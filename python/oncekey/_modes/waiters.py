@@ -70,10 +70,13 @@ class Wait:
                 raise TooManyWaitersError
             _by_operation[identity.operation_id] += 1
             _by_scope[identity.scope] += 1
+        started = time.perf_counter()
+        _metrics.waiters.add(1)
         try:
-            with _metrics.waiters.track_inprogress(), _metrics.wait_duration.labels(identity.route).time():
-                yield
+            yield
         finally:
+            _metrics.wait_duration.observe(time.perf_counter() - started, identity.route)
+            _metrics.waiters.add(-1)
             with _lock:
                 _decrement(_by_operation, identity.operation_id)
                 _decrement(_by_scope, identity.scope)

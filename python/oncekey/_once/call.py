@@ -182,7 +182,7 @@ class TransactionalCall:
 
     def _count(self, outcome: str) -> None:
         if self._settings.enabled:
-            _metrics.counter(_metrics.requests, self._identity.route, outcome).inc()
+            _metrics.requests.add(1, self._identity.route, outcome)
 
 
 def _name_of(function: object) -> str:

@@ -107,14 +107,14 @@ class Store(ABC):
                 except Exception as error:
                     is_late = isinstance(error, TimeoutError) or time.monotonic() >= deadline
                     if is_late or retries == 0 or not is_transient(error):
-                        _metrics.store_errors.inc()
+                        _metrics.store_errors.add(1)
                         raise StoreError(self._describe(error)) from error
                     # After a serialization failure or a deadlock, retry in an explicit READ COMMITTED transaction. The
                     # database's default isolation level may be stricter, and could cause the same failure again.
                     is_atomic |= sqlstate(error).startswith("40")
                     retries -= 1
         finally:
-            _metrics.histogram(_metrics.store_duration, op).observe(time.monotonic() - started)
+            _metrics.store_duration.observe(time.monotonic() - started, op)
 
     async def _transact(self, work: Work[T], connection: Connection) -> T:
         """Runs `work` in a READ COMMITTED transaction.

@@ -29,7 +29,7 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
     try:
         for _ in range(_MAX_BATCHES):
             deleted = await transact(lambda connection: functions.sweep(connection, _BATCH_SIZE))
-            _metrics.records_deleted.inc(deleted)
+            _metrics.records_deleted.add(deleted)
             if deleted < _BATCH_SIZE:
                 break
         stats = await transact(lambda connection: functions.stats(connection, namespace))
@@ -38,9 +38,9 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
         # workers can conflict, and the other worker has then done the work.
         if not sqlstate(error).startswith("40"):
             logger.warning("sweep failed: %s", describe(error))
-            _set_store_up(False)
+            _metrics.store_up.set(0)
     else:
-        _set_store_up(True)
+        _metrics.store_up.set(1)
         _publish(stats)
 
 
@@ -73,18 +73,12 @@ async def report_unknown(transact: Transact, functions: Functions, namespace: st
         logger.warning("cannot look for unknown outcomes: %s", describe(error))
 
 
-def _set_store_up(is_up: bool) -> None:
-    _metrics.store_gauge("oncekey_store_up", "1 if the last sweep succeeded.").set(is_up)
-
-
 def _publish(stats: Stats) -> None:
-    records = _metrics.store_gauge("oncekey_records", "Records by state.", "state")
-    records.labels("processing").set(stats.processing)
-    records.labels("completed").set(stats.completed)
-    records.labels("failed").set(stats.failed)
-    records.labels("unknown").set(stats.unknown)
-    oldest_age = _metrics.store_gauge("oncekey_processing_oldest_age_seconds", "Age of the oldest claim.")
-    oldest_age.set(stats.oldest_claim_age_seconds)
-    _metrics.store_gauge("oncekey_store_size_bytes", "Size of the records table.").set(stats.size_bytes)
-    sweep_lag = _metrics.store_gauge("oncekey_sweep_lag_seconds", "Time since the oldest record expired.")
-    sweep_lag.set(stats.sweep_lag_seconds)
+    _metrics.declare_process()  # A process that only calls `once` declares no route.
+    _metrics.records.set(stats.processing, "processing")
+    _metrics.records.set(stats.completed, "completed")
+    _metrics.records.set(stats.failed, "failed")
+    _metrics.records.set(stats.unknown, "unknown")
+    _metrics.oldest_claim_age.set(stats.oldest_claim_age_seconds)
+    _metrics.store_size.set(stats.size_bytes)
+    _metrics.sweep_lag.set(stats.sweep_lag_seconds)

@@ -160,7 +160,7 @@ class IdempotencyMiddleware:
 
     def _report_unprotected(self, route: str, unprotected_reason: str) -> None:
         if unprotected_reason is _NO_CALLER:
-            _metrics.requests.labels(route, "no_scope").inc()
+            _metrics.requests.add(1, route, "no_scope")
         if route not in self._reported_routes and configuration().settings.enabled:
             self._reported_routes.add(route)
             # Log an error, which error trackers report, if the path is in `PATHS` and so looks protected. For a path
