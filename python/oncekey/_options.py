@@ -125,8 +125,8 @@ class Options(RouteOptions, total=False):
     sweep_interval: timedelta | None
     """How often to delete expired records and refresh the gauges. The default is 30 seconds.
 
-    None means never. The process then looks for unknown outcomes only at startup and after requests to protected
-    routes, so it sends no queries while it is idle.
+    None means never. The process then looks for unknown outcomes only when its background work starts and after
+    requests to protected routes, so it sends no queries while it is idle.
     """
 
 

@@ -27,7 +27,13 @@ def tuned(kind: str) -> Iterator[Server]:
     """A server with several options, for the tests that leave it alive."""
     options = {"duplicate_wait": 0.1, "sweep_interval": 0.2}
     with Server.start(Database.create(), kind, fingerprint_headers=["X-Region"], **options) as server:
+        start_background_work(server)
         yield server
+
+
+def start_background_work(server: Server) -> None:
+    """Sends a protected request, because Django starts nothing while it loads."""
+    server.post("/transactional", unique(), "return 201")
 
 
 @contextmanager
@@ -273,8 +279,9 @@ def test_lost_connections_are_replaced(tuned: Server, path: str) -> None:
 def test_unusable_schema_gives_a_clear_error(kind: str) -> None:
     database = Database.create(install=False)
     with Server.start(database, kind) as server:
-        assert "requests with a key will fail: the schema oncekey is missing or outdated; install" in server.log()
         assert [server.post(path, "key", "insert order").status_code for path in MODES] == [500, 500]
+        message = "requests with a key will fail: the schema oncekey is missing or outdated; install"
+        wait_until("the check", lambda: message in server.log())
     assert database.entries("key") == []
 
 
@@ -390,10 +397,13 @@ def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, k
     cause = "the process crashed, or the request took too long"
     message = f"operation {operation_id} on /at-most-once has an unknown outcome ({cause})"
     with Server.start(database, kind, namespace="other") as other:
+        start_background_work(other)
         database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
         with Server.start(database, kind, sweep_interval=None, sentry=True) as first:
+            start_background_work(first)
             wait_until("the error", lambda: f"Sentry got: {message}" in first.log())
         with Server.start(database, kind, sweep_interval=0.1) as second:
+            start_background_work(second)
             database.execute("SELECT oncekey.claim('alice', 'later', sha256(''), lease => '1 millisecond')")
             wait_until("a later error", lambda: "has an unknown outcome" in second.log())
             assert message not in second.log() + other.log()

@@ -27,10 +27,12 @@ from oncekey._store.functions import Functions
 from oncekey._store.install import install_schema
 from oncekey.django._settings import Configuration, configuration
 
-# A process that gets no requests starts its background work after this delay. The delay lets a server that preloads the
-# application fork its workers before oncekey starts any long-lived threads.
-_IDLE_START_SECONDS = 10
+# For this long after loading, only a protected request starts the background work. Any other may be a warm-up that the
+# application sends to itself, after which the server forks. Its workers would inherit oncekey's connections, and could
+# wait forever for threads that do not exist in them.
+_WARM_UP_SECONDS = 10
 
+_loaded_at = math.inf  # When Django last loaded its middleware, by `time.monotonic()`.
 _creation_lock = threading.Lock()
 
 
@@ -40,34 +42,6 @@ def is_under_test() -> bool:
     `mail.outbox` alone does not prove that, because the in-memory mail backend creates it outside tests too.
     """
     return hasattr(mail, "outbox") and "testserver" in django_settings.ALLOWED_HOSTS
-
-
-def start_serving() -> None:
-    """Checks the database at startup, and logs an error if it is unusable.
-
-    It also schedules the background work, so that a process reports unknown outcomes even if it gets no requests.
-    """
-    if not is_under_test():
-        _start_serving(configuration(), os.getpid())
-
-
-@cache
-def _start_serving(config: Configuration, _pid: int) -> None:
-    # Run the check in a temporary thread, because the caller may be in an event loop, where Django refuses queries. The
-    # check keeps no connection open, because the server may fork next.
-    with ThreadPoolExecutor(1) as thread:
-        thread.submit(_check, config)
-    timer = threading.Timer(_IDLE_START_SECONDS, get_store, kwargs={"is_in_test_case": False})
-    timer.daemon = True
-    timer.start()
-
-
-def _check(config: Configuration) -> None:
-    store = DjangoStore(config)
-    try:
-        run_sync(store.check())
-    finally:
-        store.close()
 
 
 def install_if_needed(*, using: str, **_: object) -> None:
@@ -108,8 +82,14 @@ def get_store(*, is_in_test_case: bool) -> Store:
         return _create_store(TestCaseStore if is_in_test_case else DjangoStore, configuration(), os.getpid())
 
 
+def note_loading() -> None:
+    """Begins the time in which a request may be a warm-up."""
+    global _loaded_at
+    _loaded_at = time.monotonic()
+
+
 def note_request(sender: type) -> None:
-    """Starts the background work at the start of any request, protected or not.
+    """Starts the background work at the start of any request, protected or not, that is too late to be a warm-up.
 
     If a test sends the request from inside a transaction, it starts nothing, and marks the open atomic blocks as the
     test's.
@@ -118,7 +98,7 @@ def note_request(sender: type) -> None:
     if is_from_test and connections[configuration().alias].in_atomic_block:
         note_outer_blocks(connections[configuration().alias])
         request_finished.connect(_on_request_finished)
-    else:
+    elif time.monotonic() - _loaded_at >= _WARM_UP_SECONDS:
         get_store(is_in_test_case=False)
 
 
@@ -156,23 +136,25 @@ class DjangoStore(Store):
     def start(self) -> None:
         if self.settings.enabled:
             self._maintenance.start()
-            atexit.register(self._exit)
+            atexit.register(self._exit, os.getpid())
 
-    def _exit(self) -> None:
+    def _exit(self, owner_pid: int) -> None:
+        # Do nothing in a forked child, which inherits this hook. It would write on its parent's connections.
+        if os.getpid() != owner_pid:
+            return
         self._exiting_thread = threading.current_thread()
         run_sync(self.shut_down())
 
-    def close(self) -> None:
-        """Releases the threads and connections of a store whose background work was never started."""
-        self._threads.shutdown(wait=False)
-        run_sync(self._pool.close_idle(0))
-
     def _maintain(self) -> None:
+        if not is_under_test():
+            run_sync(self.check())
         run_sync(self.maintain())
 
     async def _connect(self) -> Connection:
         timeout = self.settings.store_timeout
-        wrapper: Any = connections[self._config.claim_alias].copy()
+        alias = self._config.claim_alias
+        original = connections[alias]
+        wrapper: Any = original.copy()
         # Bypass Django's pool. Requests may hold all of its connections while they wait for this one, which would
         # deadlock.
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
@@ -180,11 +162,14 @@ class DjangoStore(Store):
         wrapper.settings_dict["OPTIONS"].setdefault("connect_timeout", math.ceil(2 * timeout.total_seconds()))
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
+        # Make the copy this thread's connection while it connects. Receivers of `connection_created`, such as that of
+        # django.contrib.postgres, look the connection up by its alias, and would otherwise open Django's pool.
+        connections[alias] = wrapper
         try:
             wrapper.ensure_connection()
         finally:
-            # Close any other connection that this thread has opened. Receivers of `connection_created`, such as that of
-            # django.contrib.postgres, open the thread's default connection, and nothing else would close it.
+            connections[alias] = original
+            # Close any other connection that a receiver has opened in this thread, because nothing else would.
             connections.close_all()
         return _TimedConnection(wrapper, timeout)
 
@@ -192,7 +177,7 @@ class DjangoStore(Store):
         if threading.current_thread() is self._exiting_thread:
             # Run in this thread, because the process is exiting and Python has shut the thread pool down.
             return await self._watchdog.run(self._pool, work)
-        if op != "check" and threading.current_thread() is not self._maintenance:
+        if threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             is_available = connection.native.connection is not None or pool_of(connection.native) is not None
             if is_available and not connection.in_transaction():

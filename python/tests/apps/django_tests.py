@@ -879,8 +879,8 @@ class OutsideTestCase(Requests, TransactionTestCase):
         """The receiver does what that of django.contrib.postgres does."""
         opened = []
 
-        def use_the_threads_connection(**_: object) -> None:
-            opened.append(connections["default"])
+        def use_the_threads_connection(connection: Any, **_: object) -> None:
+            opened.append((connection, connections["default"]))
             connections["default"].ensure_connection()
 
         connection_created.connect(use_the_threads_connection)
@@ -888,7 +888,7 @@ class OutsideTestCase(Requests, TransactionTestCase):
             self.post("/at-most-once")
         connection_created.disconnect(use_the_threads_connection)
         assert opened
-        assert all(wrapper.connection is None for wrapper in opened)
+        assert all(used is created for created, used in opened)
 
     def test_once_runs_hooks_after_its_commit(self) -> None:
         calls = []
