@@ -65,6 +65,20 @@ def _closing(wrapper: BaseDatabaseWrapper) -> Iterator[None]:
             wrapper.close()
 
 
+def enter_atomic(wrapper: BaseDatabaseWrapper, *, savepoint: bool = True) -> transaction.Atomic:
+    """Enters an atomic block, and returns it for the caller to exit.
+
+    It connects first, so that an outage raises before the block is entered. A library that counts atomic blocks, such
+    as a query cache, never sees the exit of one whose entry raised, and takes the thread to be in it from then on.
+    """
+    if not wrapper.in_atomic_block:
+        wrapper.close_if_health_check_failed()
+        wrapper.ensure_connection()
+    block = transaction.atomic(using=wrapper.alias, savepoint=savepoint)
+    block.__enter__()
+    return block
+
+
 def adapt(source: Any) -> Connection | Pool | None:
     if isinstance(source, BaseDatabaseWrapper | ConnectionProxy):
         return DjangoConnection(connections[source.alias])
@@ -109,13 +123,10 @@ class DjangoConnection(Connection):
             return self.native.connection is not None and not self.native.autocommit
         if _depth(self.native) <= _outer_depths.get(self.native, 0):
             return False
-        # Find out who opened the current atomic block, by trying to enter a durable block. Django allows that inside
-        # the blocks of a `TestCase`, but raises `RuntimeError` inside a block that the application opened.
-        try:
-            with transaction.atomic(using=self.native.alias, savepoint=False, durable=True):
-                return False
-        except RuntimeError:
-            return True
+        # Read the private mark that `TestCase` puts on its blocks. The only public way to ask is to enter a durable
+        # block and see whether that raises, which has the side effect that `enter_atomic` describes.
+        blocks = self.native.atomic_blocks
+        return bool(blocks) and not blocks[-1]._from_testcase  # noqa: SLF001
 
     async def begin(self, *, nested: bool = False) -> None:
         """Enters an atomic block, which `commit` or `rollback` exits.
@@ -125,9 +136,7 @@ class DjangoConnection(Connection):
         after the enclosing block has exited.
         """
         has_savepoint = nested or not self.in_transaction()
-        block = transaction.atomic(using=self.native.alias, savepoint=has_savepoint)
-        block.__enter__()
-        self._block = block
+        self._block = enter_atomic(self.native, savepoint=has_savepoint)
         self._state = TransactionState.INTACT
 
     @contextmanager

@@ -11,12 +11,12 @@ from typing import Any
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
 from django.conf import settings as django_settings
 from django.core.signals import request_started
-from django.db import OperationalError, connections, transaction
+from django.db import OperationalError, connections
 from django.db.transaction import TransactionManagementError
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
 from oncekey import _metrics
-from oncekey._drivers.django import check_database, returning_to_pool
+from oncekey._drivers.django import check_database, enter_atomic, returning_to_pool
 from oncekey._errors import logger
 from oncekey._operation import OperationContext, encode_scope, ensure_operation
 from oncekey._options import SAFE_METHODS
@@ -185,7 +185,7 @@ def _find_scope(request: HttpRequest, view: Callable[..., Any]) -> object:
                 # Go on if the database is down, because the scope function may not need it. The claim then reports the
                 # outage.
                 with suppress(OperationalError):
-                    blocks.enter_context(transaction.atomic(using=alias))
+                    blocks.push(enter_atomic(connections[alias]))
         try:
             return config.scope(request)
         except Skipped:
