@@ -7,12 +7,13 @@ view's writes commit if Django releases that savepoint, which is when it would h
 """
 
 import re
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from enum import Enum, auto
 from typing import Any
 
 from django.db import DatabaseError, connections, transaction
+from django.db.backends.base.base import BaseDatabaseWrapper
 
 from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection
@@ -24,8 +25,8 @@ from oncekey._store.functions import Found
 
 _ACTIVE_TRANSACTION = "25001"
 
-# Matches the savepoint statements that Django sends. It is not anchored, because the application's execute wrappers may
-# have put SQL comments around them.
+# Matches the savepoint statements that Django sends. It is not anchored, because tracing may have put SQL comments
+# around them.
 _SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d+")')
 
 _QUERY = re.compile(r"[\s(]*SELECT\b", re.IGNORECASE)
@@ -42,6 +43,21 @@ class _Savepoint(Enum):
     ABORTED = auto()
     # A deadlock or a serialization failure ended the transaction. A new one is open, and has no claim yet.
     RETRYING = auto()
+
+
+@contextmanager
+def _watching(database: BaseDatabaseWrapper, wrapper: Callable[..., Any]) -> Iterator[None]:
+    """Makes `wrapper` the outermost execute wrapper, which sees each statement before the others rewrite it.
+
+    Django's `execute_wrapper` removes whichever wrapper is last when it exits. If the application had added one in the
+    meantime, as on `connection_created`, that one would be lost, and oncekey's would stay for all later requests.
+    """
+    database.execute_wrappers.insert(0, wrapper)
+    try:
+        yield
+    finally:
+        with suppress(ValueError):  # The application may have cleared the list.
+            database.execute_wrappers.remove(wrapper)
 
 
 class AtomicRequestExecution(TransactionalExecution):
@@ -72,7 +88,7 @@ class AtomicRequestExecution(TransactionalExecution):
             self._watch = ExitStack()
             for database in connections.all():
                 wrapper = self._execute if database is self._connection.native else self._execute_elsewhere
-                self._watch.enter_context(database.execute_wrapper(wrapper))
+                self._watch.enter_context(_watching(database, wrapper))
         return found
 
     def _execute_elsewhere(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
@@ -107,15 +123,19 @@ class AtomicRequestExecution(TransactionalExecution):
             raise self._connection.usage_error from error
 
     def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
+        """Releases the view's savepoint.
+
+        oncekey's own statements bypass `execute`, because `arguments` may have parameters that fit only `sql`.
+        """
         if self._connection.is_aborted():
             # The view caught a database error, so RELEASE would fail. Roll back to the savepoint instead, without an
             # error. That matches plain Django, whose COMMIT would roll back silently.
             self._savepoint = _Savepoint.ABORTED
-            return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
-        execute(sql, *arguments)
+            return run_sync(self._connection.execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}"))
+        result = execute(sql, *arguments)
         # Set a new savepoint after the view's writes. If a template's query fails, `_recover` rolls back only to here.
         # Without oncekey, the view's writes would be committed by now, so rendering must not undo them.
-        result = execute("SAVEPOINT oncekey_view", *arguments)
+        run_sync(self._connection.execute("SAVEPOINT oncekey_view"))
         self._savepoint = _Savepoint.RELEASED
         return result
 
