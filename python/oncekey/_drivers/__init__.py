@@ -25,7 +25,9 @@ def adapt(source: object) -> Connection | Pool:
 
     Raises `ConfigurationError` for anything else.
     """
-    for adapter in _adapters_of(type(source).__mro__):
+    # Ask the object for its class, as `isinstance` does. Tracers wrap connections in proxies, and `type` would give the
+    # proxy's class.
+    for adapter in _adapters_of(source.__class__.__mro__):
         adapted: Connection | Pool | None = adapter.adapt(source)
         if adapted is not None:
             return adapted

@@ -133,6 +133,9 @@ class Connection(ABC):
     @abstractmethod
     async def close(self) -> None: ...
 
+    async def keep_out_of_pool(self) -> None:  # noqa: B027, because a driver's own pool would only open another
+        """If oncekey took this transaction's connection from an engine, makes it close instead of returning there."""
+
     def driver_connection(self) -> Any:
         """Returns the underlying asyncpg or psycopg connection. Use it only on connections from `Pool.separate`."""
         return self.native

@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 from uuid import UUID
 
 import sqlalchemy
-from sqlalchemy import Engine, event
+from sqlalchemy import Engine, QueuePool, event
 from sqlalchemy.exc import InvalidRequestError
 from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin, sessionmaker
 from sqlalchemy.orm.attributes import set_committed_value
@@ -50,7 +50,7 @@ def adapt(source: Any) -> Connection | Pool | None:
         return EnginePool(source)
     if isinstance(source, sessionmaker):
         return SessionPool(source, is_async=False)
-    if any(cls.__name__ == "async_sessionmaker" for cls in type(source).__mro__):
+    if any(cls.__name__ == "async_sessionmaker" for cls in source.__class__.__mro__):
         return SessionPool(source, is_async=True)
     return None
 
@@ -121,6 +121,15 @@ class _SqlalchemyConnection(Connection):
     async def close(self) -> None:
         await resolve(self.native.close())
 
+    def _is_checked_out_by_oncekey(self) -> bool:
+        raise NotImplementedError
+
+    async def keep_out_of_pool(self) -> None:
+        connection = await self._call(self._postgresql)
+        # Detach only from a `QueuePool`. The others keep no connection, or lend the same one to the application too.
+        if self._is_checked_out_by_oncekey() and isinstance(connection.engine.pool, QueuePool):
+            await self._call(connection.detach)
+
     def explain(self, error: BaseException) -> None:
         if isinstance(error, InvalidRequestError) and "already" in str(error) and "transaction" in str(error).lower():
             error.add_note("oncekey has begun this transaction. Remove `begin()`, or use `begin_nested()`.")
@@ -143,7 +152,8 @@ class OrmSession(_SqlalchemyConnection):
 
     def _connection(self) -> sqlalchemy.Connection:
         earlier = connections_of(self._session) if self._is_unused else None
-        connection = type(self._session).connection(self._session, {"bind": self._guard.bind} if self._guard else None)
+        bind_arguments = {"bind": self._guard.bind} if self._guard else None
+        connection = self._session.__class__.connection(self._session, bind_arguments)
         self._is_unused = False
         if earlier is not None and connection not in earlier:
             # Our statement opened this connection, so SQLAlchemy will ignore any execution options that the application
@@ -159,6 +169,9 @@ class OrmSession(_SqlalchemyConnection):
                 self._guard.check_read_only_bind()
             raise
 
+    def _is_checked_out_by_oncekey(self) -> bool:
+        return not self._session.in_nested_transaction() and isinstance(self._session.get_bind(), Engine)
+
     def _refuse(self, error: TransactionError) -> NoReturn:
         """Raises `error`, and keeps it so that the operation fails even if the application catches it."""
         self.usage_error = error
@@ -170,7 +183,7 @@ class OrmSession(_SqlalchemyConnection):
         SQLAlchemy ignores these options once the claim has opened the connection, and has no event to report that. The
         handler would then write at a different isolation level than it asked for, or to another tenant's schema.
         """
-        connection = type(self._session).connection(self._session, bind_arguments, execution_options)
+        connection = self._session.__class__.connection(self._session, bind_arguments, execution_options)
         for name, value in (execution_options or {}).items():
             if name == "isolation_level":
                 is_in_effect = value.replace("_", " ").upper() == connection.get_isolation_level()
@@ -374,6 +387,13 @@ class CoreConnection(_SqlalchemyConnection):
     # The transaction that holds the claim: the connection's own, or a savepoint in it.
     _transaction: sqlalchemy.Transaction | None = None
 
+    def __init__(self, native: Any, *, is_borrowed: bool = False) -> None:
+        super().__init__(native)
+        self._is_borrowed = is_borrowed
+
+    def _is_checked_out_by_oncekey(self) -> bool:
+        return self._is_borrowed
+
     def _connection(self) -> sqlalchemy.Connection:
         connection: sqlalchemy.Connection = self.native.sync_connection if self.is_async else self.native
         return connection
@@ -461,7 +481,7 @@ class EnginePool(Pool):
         self._engine = engine
 
     async def acquire(self) -> Connection:
-        return CoreConnection(await resolve(self._engine.connect()))
+        return CoreConnection(await resolve(self._engine.connect()), is_borrowed=True)
 
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
         await connection.close()
@@ -471,7 +491,7 @@ class EnginePool(Pool):
         # Copy the engine's pool. A new engine made from the URL would lose `connect_args` and the event listeners.
         engine: Any = Engine(self._engine.pool.recreate(), self._engine.dialect, self._engine.url)
         if self.is_async:
-            engine = type(self._engine)(engine)
+            engine = self._engine.__class__(engine)
 
         async def connect() -> Connection:
             connection = await resolve(engine.connect())

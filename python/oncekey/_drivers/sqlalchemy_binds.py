@@ -91,7 +91,7 @@ class WriteGuard:
         likely cause is a failover, which a retry overcomes.
         """
         session = self._session
-        if type(session).get_bind is not Session.get_bind or getattr(session, "binds", None) or self._others:
+        if session.__class__.get_bind is not Session.get_bind or getattr(session, "binds", None) or self._others:
             self._refuse(TransactionError(f"the key cannot be written, because its bind is read-only. {_ADVICE}"))
 
     def close(self) -> None:

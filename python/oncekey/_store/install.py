@@ -15,6 +15,9 @@ def install_schema(database: object, *, schema: str = "oncekey") -> None:
     `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. If it has a transaction
     open, the schema commits with that. Raises `ConfigurationError` if it is not PostgreSQL, if the schema no longer
     supports this release, if the role lacks a privilege, or if another role that is no superuser controls the schema.
+
+    It leaves no connection in an engine's pool, so a server can fork afterwards. It never closes a pool, a session or
+    a connection that you pass.
     """
     call_sync(ainstall_schema, database, schema=schema)
 
@@ -24,6 +27,9 @@ async def ainstall_schema(database: object, *, schema: str = "oncekey") -> None:
     settings = Settings().update({"schema": schema})
     try:
         async with transaction_on(database) as connection:
+            # Leave no connection in the pool. A server may fork next, and workers that inherit the same connection get
+            # each other's rows.
+            await connection.keep_out_of_pool()
             await connection.execute(_core.install_statement(settings.schema))
     except Exception as error:
         if sqlstate(error) in _REFUSALS:
