@@ -819,6 +819,53 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
     post_twice(protect(engine, blocks_the_loop))
 
 
+needs_limits = pytest.mark.skipif(
+    "max_concurrency" not in inspect.signature(Depends).parameters, reason="FastAPI has no limits yet"
+)
+
+
+@needs_limits
+@pytest.mark.parametrize("caller", ["transactional", "scope", "dependency of the scope", "read"])
+def test_route_whose_limit_would_be_bypassed_is_refused(engine: Engine, caller: str) -> None:
+    limited = account if caller == "scope" else get_session
+
+    def handler(value: Annotated[Any, Depends(limited, max_concurrency=1)]) -> None: ...
+
+    def query_account(session: Db) -> None: ...
+
+    if caller == "read":
+        app = protect(engine, create_order)
+        app.get("/", dependencies=[Depends(dependency(app, "transactional"))])(handler)
+    elif caller == "transactional":
+        app = protect(engine, handler, "transactional")
+    else:
+        app = protect(engine, handler, scope=account if caller == "scope" else query_account)
+    with pytest.raises(oncekey.ConfigurationError, match="move the limit into a wrapper"), TestClient(app):
+        pass
+
+
+@needs_limits
+@pytest.mark.parametrize("place", ["wrapper", "scope"])
+def test_limit_that_comes_first_keeps_a_burst_from_deadlocking(engine: Engine, place: str) -> None:
+    limit = Depends(get_session, max_concurrency=1)
+
+    async def limited(session: Annotated[Session, limit]) -> Session:
+        return session
+
+    def query_account(session: Annotated[Session, limit]) -> str:
+        return "alice"
+
+    def handler(session: Annotated[Session, Depends(limited) if place == "wrapper" else limit]) -> dict[str, int]:
+        return {"one": session.scalar(text("SELECT 1"))}
+
+    scope, get_db = (account, limited) if place == "wrapper" else (query_account, get_session)
+    app = protect(engine, create_order, scope=scope, require_key=False)
+    app.post("/limited", dependencies=[Depends(app.state.idempotency.transactional(get_db))])(handler)
+    with TestClient(app) as client:
+        requests = [in_background(client.post, "/limited") for _ in range(100)]
+        assert {request.result().status_code for request in requests} == {200}
+
+
 def test_handler_without_oncekeys_session_is_noticed(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
     def tenant_session(scopes: SecurityScopes) -> Iterator[None]:
         yield

@@ -107,6 +107,20 @@ class Route:
             return False
         return all(use.use_cache and _cached_scopes(use) == _cached_scopes(own) for use in self.uses_of(get_db))
 
+    def bypassed_limits(self, added: Sequence[Any]) -> list[Any]:
+        """Returns the dependencies whose `max_concurrency` would apply if the route did not depend on `added`.
+
+        FastAPI calls a dependency where it first meets it, with the limit that is declared there, and reuses the
+        result. So an earlier use by oncekey, or by the scope function, bypasses the limit that the handler declares.
+        """
+        actual = _first_uses(self._solved)
+        intended = _first_uses(list(_in_solving_order(self._root, skipped=dict.fromkeys(added))))
+        return [
+            use.call
+            for key, use in intended.items()
+            if use.use_cache and _limit_of(use) not in (None, _limit_of(actual[key]))
+        ]
+
     def uses_of(self, get_db: Function) -> list[Dependant]:
         """Returns where the handler uses `get_db`: in its own arguments, or else in their dependencies."""
         arguments = [argument for argument in self._root.dependencies if argument.name is not None]
@@ -145,6 +159,20 @@ def precedes_handler(error: BaseException | None) -> bool:
         return False
     called = frames[frames.index("get_request_handler.<locals>.app") + 1 :]
     return not called or called[0] == "solve_dependencies"
+
+
+def _first_uses(uses: Sequence[Dependant]) -> dict[object, Dependant]:
+    """Returns the first of each group of uses that share one result in FastAPI's cache."""
+    first: dict[object, Dependant] = {}
+    for use in uses:
+        ends_early = getattr(use, "scope", None) == "function"
+        first.setdefault((use.call, frozenset(_cached_scopes(use)), ends_early), use)
+    return first
+
+
+def _limit_of(dependant: Dependant) -> object:
+    """Returns the object that enforces a use's `max_concurrency`, or None. Older versions of FastAPI have no limits."""
+    return getattr(dependant, "concurrency", None)
 
 
 def _cached_scopes(dependant: Any) -> set[str]:

@@ -198,6 +198,21 @@ class ProtectedRoute:
             )
 
 
+def _check_limits(route: Route, protections: list[Protection]) -> None:
+    """Refuses a route on which oncekey would bypass a `max_concurrency`, so that a burst could deadlock the pool.
+
+    That includes a read, because FastAPI calls the dependencies of a router's oncekey dependency for every method.
+    """
+    for dependency in route.bypassed_limits(protections):
+        name = getattr(dependency, "__name__", "dependency")
+        raise ConfigurationError(
+            f"{route.path} limits {name} with max_concurrency, but oncekey or its scope would call {name} first, "
+            "without that limit; move the limit into a wrapper, such as "
+            f"`async def limited(value=Depends({name}, max_concurrency=...)): return value`, "
+            f"and use the wrapper instead of {name} in the handler, in the scope and in `transactional`"
+        )
+
+
 class RouteTable:
     """The routes of one application."""
 
@@ -224,6 +239,8 @@ class RouteTable:
                 mounted_apps.append(route)
                 continue
             protections = [dependency for dependency in route.dependencies if isinstance(dependency, Protection)]
+            if protections:
+                _check_limits(route, protections)
             is_protected = protections and route.methods - SAFE_METHODS
             protected = ProtectedRoute(self.app, route, protections) if is_protected else None
             entries.setdefault(id(route.original), []).append((route, protected))
