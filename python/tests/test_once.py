@@ -259,6 +259,14 @@ def test_other_arguments_are_a_reused_key(engine: Engine, key: str, first: Any, 
         call(*second)
 
 
+def test_advice_for_an_added_argument_replays_an_existing_key(engine: Engine, key: str) -> None:
+    call = partial(oncekey.once, engine, refund, scope="tools", key=key)
+    first = call(7, 1200)
+    with pytest.raises(oncekey.KeyReusedError, match="pass the old ones as a list"):
+        call(7, 1200, "EUR", payload=None)
+    assert call(7, 1200, "EUR", payload=[7, 1200]) == first
+
+
 @pytest.mark.parametrize("payload", [None, 7, b""])
 def test_payload_is_compared_instead_of_the_arguments(engine: Engine, key: str, payload: object) -> None:
     call = partial(oncekey.once, engine, refund, scope="tools", key=key)

@@ -128,7 +128,9 @@ class TransactionalCall:
         if found.result == "key_reused":
             raise KeyReusedError(
                 f"the key of {operation} was used with other arguments, or with another `payload`. Other work needs "
-                "its own key. If these calls are duplicates, pass what they share as `payload`, or payload=None"
+                "its own key. A duplicate must match the first call, so if a deployment has changed the arguments, "
+                "pass the old ones as a list, as in payload=[order_id, cents]. Any other `payload`, including None, "
+                "works only for keys that were first used with it"
             )
         if found.result == "in_progress":
             raise InProgressError(f"{operation} is still running; try again later")
