@@ -134,12 +134,14 @@ class Server:
     def __init__(
         self, database: Database, command: list[str], environment: dict[str, str], *, ready_path: str = "/metrics"
     ) -> None:
+        """`command` starts with the name of a Python module, or with the absolute path of a program."""
+        interpreter = [] if Path(command[0]).is_absolute() else [sys.executable, "-m"]
         self.database, self.kind = database, environment.get("DRIVER")
         self._log = tempfile.TemporaryFile()  # noqa: SIM115
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
             self.address = listener.getsockname()
             self.process = subprocess.Popen(
-                [sys.executable, "-m", *(part.format(fd=listener.fileno()) for part in command)],
+                [*interpreter, *(part.format(fd=listener.fileno()) for part in command)],
                 cwd=APPS,
                 env={**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), **environment},
                 pass_fds=[listener.fileno()],

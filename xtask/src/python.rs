@@ -101,10 +101,20 @@ pub(crate) fn test_crashes() -> Result {
 
 /// Protects Wagtail's API and runs Wagtail's own tests of it.
 pub(crate) fn test_wagtail() -> Result {
-    let requirements = fs::read_to_string(root().join("crates/testkit/apps/requirements-wagtail.txt"))?;
+    run(pytest_with_requirements("wagtail")?.args(["--numprocesses=0", "tests/wagtail_api.py"]))
+}
+
+/// Tests the package under uWSGI, and beside libraries that hook into Django and the drivers.
+pub(crate) fn test_addons() -> Result {
+    let redis = tools::install_redis()?.join("bin/redis-server");
+    run(pytest_with_requirements("addons")?.arg("tests/addons.py").env("ONCEKEYTEST_REDIS_PROGRAM", redis))
+}
+
+/// Returns a pytest command whose environment also has the packages of `requirements-NAME.txt`.
+fn pytest_with_requirements(name: &str) -> Result<Command> {
+    let requirements = fs::read_to_string(root().join(format!("crates/testkit/apps/requirements-{name}.txt")))?;
     let packages: Vec<_> = requirements.lines().filter(|line| !line.starts_with('#')).collect();
-    let mut command = pytest(&tools::install_python_variant("wagtail", &packages)?.join("bin"))?;
-    run(command.args(["--numprocesses=0", "tests/wagtail_api.py"]))
+    pytest(&tools::install_python_variant(name, &packages)?.join("bin"))
 }
 
 fn pytest(programs: &Path) -> Result<Command> {

@@ -56,7 +56,7 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 14] = [
+const STEPS: [Step; 15] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "book", tier: Tier::Default, run: |_| book::check() },
@@ -75,6 +75,7 @@ const STEPS: [Step; 14] = [
     Step { name: "versions", tier: Tier::Full, run: |_| python::test_other_versions() },
     Step { name: "crashes", tier: Tier::Full, run: |_| python::test_crashes() },
     Step { name: "wagtail", tier: Tier::Full, run: |_| python::test_wagtail() },
+    Step { name: "addons", tier: Tier::Full, run: |_| python::test_addons() },
 ];
 
 /// The arguments of `cargo xtask test`.
@@ -123,7 +124,7 @@ impl<'a> Options<'a> {
     }
 
     fn is_python_only(&self) -> bool {
-        matches!(self.only, Some("python" | "versions" | "crashes" | "wagtail"))
+        matches!(self.only, Some("python" | "versions" | "crashes" | "wagtail" | "addons"))
     }
 
     fn is_readme_test_only(&self) -> bool {
@@ -402,7 +403,7 @@ mod tests {
             (&[], "fmt tidy book deny build clippy tests python doctests"),
             (
                 &["--full"],
-                "fmt tidy book deny build clippy tests python doctests doc features versions crashes wagtail",
+                "fmt tidy book deny build clippy tests python doctests doc features versions crashes wagtail addons",
             ),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),

@@ -172,6 +172,12 @@ pub(crate) fn install_maturin() -> Result<PathBuf> {
     })
 }
 
+/// Returns the directory of the oldest supported Redis, installing it if necessary.
+pub(crate) fn install_redis() -> Result<PathBuf> {
+    let (name, spec) = SERVERS[2];
+    conda_install(name, spec)
+}
+
 /// Installs PostgreSQL, Redis and Valkey.
 pub(crate) fn install_servers() -> Result {
     SERVERS.iter().try_for_each(|(name, spec)| conda_install(name, spec).map(drop))

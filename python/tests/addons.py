@@ -1,0 +1,123 @@
+"""oncekey beside servers and libraries that fork, or that hook into Django and the drivers.
+
+These tests need those packages, so the file's name keeps pytest from collecting them. `cargo xtask test --only addons`
+runs them.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from conftest import FASTAPI_DRIVERS
+from harness import APPS, Database, Server, gunicorn, is_replay, unique, uvicorn, wait_until
+from test_host import run, start_site
+
+PROTECTED = ["/at-most-once", "/transactional", "/transactional/non-atomic", "/listed"]
+
+
+def balance(database: Database) -> int:
+    return database.execute("SELECT balance FROM wallets")[0][0]
+
+
+@pytest.mark.parametrize("environment", [{}, {"WARM_UP": "0"}], ids=["cold", "warm"])
+def test_uwsgi_replaces_its_workers(database: Database, environment: dict[str, str]) -> None:
+    command = [f"{sys.prefix}/bin/uwsgi", "--http-socket=fd://{fd}", "--module=django_host:wsgi", "--disable-logging"]
+    command += [f"--virtualenv={sys.prefix}", "--master", "--max-requests=50", "--min-worker-lifetime=1"]
+    with Server(database, command, environment, ready_path="/health") as server:
+        late_workers = set()
+
+        def check_health() -> bool:
+            health = server.client.get("/health").json()
+            if health["age"] > 11:
+                assert health["has_started"]
+                late_workers.add(health["pid"])
+            return len(late_workers) > 3
+
+        wait_until("new workers", check_health)
+        assert "NO MERCY" not in server.log()  # uWSGI logs this when it kills a worker that does not exit.
+
+
+@pytest.fixture
+def cacheops() -> Iterator[str]:
+    """Starts Redis, and yields the settings that cache every query of a wallet in it."""
+    with tempfile.TemporaryDirectory() as directory:
+        socket = Path(directory) / "redis"
+        command = [os.environ["ONCEKEYTEST_REDIS_PROGRAM"], "--port", "0", "--unixsocket", socket]
+        with subprocess.Popen(command, cwd=directory) as redis:
+            try:
+                wait_until("Redis", socket.exists)
+                rules = {"django_host.*": {"ops": "all", "timeout": 3600}}
+                settings = {"INSTALLED_APPS": ["cacheops"], "CACHEOPS_REDIS": f"unix://{socket}", "CACHEOPS": rules}
+                yield json.dumps(settings)
+            finally:
+                redis.kill()
+
+
+@pytest.mark.parametrize("path", PROTECTED)
+def test_cacheops_goes_on_invalidating(database: Database, cacheops: str, path: str) -> None:
+    with start_site(database, SETTINGS=cacheops) as first, start_site(database, SETTINGS=cacheops) as second:
+        assert [is_replay(first.post(path, "key", "")) for _ in range(2)] == [False, True]
+        first.post(f"{path}?abort", "aborted", "")
+        for server in (first, second) * 2:
+            server.client.post("/plain").raise_for_status()
+    assert balance(database) == 50
+
+
+@pytest.mark.parametrize("path", ["/transactional/non-atomic", "/listed"])
+def test_cacheops_goes_on_invalidating_after_an_outage(database: Database, cacheops: str, path: str) -> None:
+    admin = Database("postgres", database.address)
+    with start_site(database, SETTINGS=cacheops) as first, start_site(database, SETTINGS=cacheops) as second:
+        admin.execute(f"ALTER DATABASE {database.name} ALLOW_CONNECTIONS false")
+        assert first.post(path, "key", "").status_code == 503
+        admin.execute(f"ALTER DATABASE {database.name} ALLOW_CONNECTIONS true")
+        for server in (first, second) * 2:
+            server.client.post("/plain").raise_for_status()
+    assert balance(database) == 40
+
+
+def test_pghistory_can_add_parameters_to_statements(database: Database) -> None:
+    settings = {"INSTALLED_APPS": ["pghistory", "pgtrigger"], "MIDDLEWARE": ["pghistory.middleware.HistoryMiddleware"]}
+    with start_site(database, SETTINGS=json.dumps(settings)) as server:
+        for path in PROTECTED:
+            key = unique()
+            responses = [server.post(path, key, "") for _ in range(2)]
+            assert [(each.status_code, is_replay(each)) for each in responses] == [(200, False), (200, True)], path
+        assert [server.post(f"{path}?abort", "key", "").status_code for path in ("/plain", "/listed")] == [200, 200]
+        assert server.client.get("/health").json()["wrappers"] == ["_inject_history_context"]
+    assert balance(database) == 10 * len(PROTECTED)
+
+
+# ddtrace sends nothing, except traces to a closed local port.
+DDTRACE = {
+    "DD_TRACE_AGENT_URL": "http://127.0.0.1:1",
+    "DD_INSTRUMENTATION_TELEMETRY_ENABLED": "false",
+    "DD_REMOTE_CONFIGURATION_ENABLED": "false",
+}
+
+
+@pytest.mark.parametrize("driver", [*FASTAPI_DRIVERS, "django"])
+def test_routes_work_under_ddtrace(database: Database, driver: str) -> None:
+    application = gunicorn("django_app:wsgi") if driver == "django" else uvicorn("fastapi_app:app")
+    command = [f"{sys.prefix}/bin/ddtrace-run", sys.executable, "-m", *application]
+    with Server(database, command, {"DRIVER": driver, "OPTIONS": "{}", **DDTRACE}) as server:
+        for path in ("/at-most-once", "/transactional"):
+            key = unique()
+            responses = [server.post(path, key, "insert a") for _ in range(2)]
+            assert [(each.status_code, is_replay(each)) for each in responses] == [(201, False), (201, True)], path
+        assert database.entries(key) == ["a"]
+
+
+def test_once_works_under_ddtrace(database: Database) -> None:
+    script = """
+import ddtrace.auto
+import os, oncekey, psycopg
+with psycopg.connect(os.environ["DATABASE_URL"]) as connection:
+    assert type(connection) is not psycopg.Connection
+    assert [oncekey.once(connection, lambda _: number, scope="a", key="b") for number in (1, 2)] == [1, 1]
+"""
+    run(script, database, APPS, **DDTRACE)

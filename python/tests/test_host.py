@@ -1,0 +1,239 @@
+"""oncekey leaves the rest of its process alone. `addons.py` has the tests that need other servers and libraries."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import wrapt
+from harness import APPS, PACKAGE, TIMEOUT, Database, Server, gunicorn, in_background, is_replay, wait_until
+from sqlalchemy import NullPool, StaticPool, create_engine, text
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.orm import Session, sessionmaker
+from test_django import needs_pool
+from test_guides import ROOT, samples
+
+import oncekey
+
+CONNECTIONS = (
+    "pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' "
+    "AND application_name <> 'test'"
+)
+POOL = json.dumps({"OPTIONS": {"pool": {"min_size": 2}}})
+
+# What the READMEs assume that the reader has.
+FASTAPI_CONTEXT = """
+import os
+from typing import Annotated, Any
+from fastapi import Depends, FastAPI
+from sqlalchemy import create_engine
+app, engine = FastAPI(), create_engine(os.environ["DATABASE_URL"].replace(":", "+psycopg:", 1))
+NewOrder = dict
+def get_db(): ...
+def current_account_id(): ...
+"""
+DJANGO_WARM_UP = """
+from wsgiref.util import setup_testing_defaults
+from shop.wsgi import application
+environ = {"PATH_INFO": "/health"}
+setup_testing_defaults(environ)
+application(environ, lambda *_: None).close()
+"""
+NOTHING_IS_LEFT = """
+import os, stat, threading
+assert threading.enumerate() == [threading.main_thread()], threading.enumerate()
+files = [int(name) for name in os.listdir("/dev/fd") if int(name) > 2 and os.path.exists(f"/dev/fd/{name}")]
+assert not [file for file in files if stat.S_ISSOCK(os.fstat(file).st_mode)], "a connection is open"
+"""
+
+
+def run(script: str, database: Database, directory: Path = APPS, **variables: str) -> str:
+    """Runs a script in a new process, and returns its log."""
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), **variables}
+    command = [sys.executable, "-c", script]
+    result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, timeout=TIMEOUT)
+    assert result.returncode == 0, result.stderr
+    return result.stderr
+
+
+def start_site(database: Database, *arguments: str, **environment: str) -> Server:
+    """Starts `apps/django_host.py` with one thread for each worker, so that a request meets what the last has left."""
+    database.execute("CREATE TABLE IF NOT EXISTS wallets AS SELECT 1 AS id, 0 AS balance")
+    command = [*gunicorn("django_host:wsgi"), "--threads=1", *arguments]
+    return Server(database, command, environment, ready_path="/health")
+
+
+def fastapi_sample(page: str, database: Database) -> str:
+    url = "postgresql+psycopg://tutorial:secret@127.0.0.1:5432/tutorial"
+    return FASTAPI_CONTEXT + samples(ROOT / page)[0].replace(url, database.url("postgresql+psycopg"))
+
+
+@pytest.mark.parametrize("page", ["README.md", "python/README.md", "docs/tutorials/fastapi.md"])
+def test_loading_fastapi_leaves_no_connection_or_thread(page: str) -> None:
+    database = Database.create(install=False)
+    run(fastapi_sample(page, database) + NOTHING_IS_LEFT, database)
+
+
+@pytest.mark.parametrize("page", ["README", "tutorial"])
+def test_loading_django_leaves_no_connection_or_thread(database: Database, page: str, tmp_path: Path) -> None:
+    subprocess.run([sys.executable, "-m", "django", "startproject", "shop", tmp_path], check=True)
+    models, urls, settings = samples(ROOT / "docs/tutorials/django.md")
+    if page == "README":
+        settings = settings.partition("INSTALLED_APPS")[0] + samples(PACKAGE / "README.md", "Django")[0]
+    else:
+        (tmp_path / "shop/models.py").write_text(models)
+        (tmp_path / "shop/urls.py").write_text(urls)
+    address = {"NAME": database.name, "USER": "postgres", "PORT": database.address.partition(":")[2]}
+    with (tmp_path / "shop/settings.py").open("a") as file:
+        file.write(f"{settings}DATABASES['default'] |= {address}")
+    assert "Not Found: /health" in run(DJANGO_WARM_UP + NOTHING_IS_LEFT, database, tmp_path)
+
+
+def assert_workers_share_no_connection(server: Server) -> None:
+    """Asks an unprotected route for the user, the PostgreSQL process and the worker, until three have answered."""
+    rows: list[Any] = []
+
+    def ask() -> bool:
+        requests = [in_background(server.client.get, f"/backend?user={user}") for user in range(20)]
+        rows.extend(request.result().raise_for_status().json() for request in requests)
+        assert [user for user, _, _ in rows[-20:]] == [str(user) for user in range(20)]
+        return len({worker for _, _, worker in rows}) >= 3
+
+    wait_until("all workers", ask)
+    assert len({(backend, worker) for _, backend, worker in rows}) == len({backend for _, backend, _ in rows})
+
+
+@needs_pool
+def test_forked_django_workers_share_no_connection(database: Database) -> None:
+    with start_site(database, "--preload", "--workers=3", DATABASE=POOL, WARM_UP="0") as server:
+        assert_workers_share_no_connection(server)
+        assert [is_replay(server.post("/at-most-once", "key", "")) for _ in range(2)] == [False, True]
+
+
+def test_forked_workers_do_not_share_the_installers_connection(database: Database, tmp_path: Path) -> None:
+    application = """
+import json
+def wsgi(environ, start_response):
+    with engine.connect() as db:
+        user = environ["QUERY_STRING"].removeprefix("user=")
+        row = db.exec_driver_sql("SELECT %s::text, pg_backend_pid()", (user,)).one()
+    start_response("200 OK", [])
+    return [json.dumps([*row, os.getpid()]).encode()]
+"""
+    (tmp_path / "shop.py").write_text(fastapi_sample("README.md", database) + application)
+    command = [*gunicorn("shop:wsgi"), "--threads=1", "--preload", "--workers=3", f"--chdir={tmp_path}"]
+    with Server(database, command, {}) as server:
+        assert_workers_share_no_connection(server)
+
+
+@needs_pool
+def test_late_request_starts_the_background_work_without_opening_djangos_pool(database: Database) -> None:
+    script = """
+import time, django_host
+from prometheus_client import REGISTRY
+while not REGISTRY.get_sample_value("oncekey_store_up"):
+    time.sleep(0.01)
+assert django_host.connection.pool.closed
+"""
+    run(script, database, DATABASE=POOL, WARM_UP="10")
+
+
+def test_forked_child_leaves_pending_writes_to_its_parent(database: Database) -> None:
+    script = """
+import os, django_host
+from oncekey._store.base import Write
+from oncekey.django._connections import DjangoStore, get_store
+
+async def insert(connection):
+    await connection.execute("INSERT INTO entries (tag, name) VALUES ('exit', 'written')")
+    return True
+
+DjangoStore._maintain = lambda _: None  # Otherwise it could make the write first.
+store = get_store(is_in_test_case=False)
+store._maintenance.join()
+store.write_later(Write("operation", insert))
+if os.fork():
+    os.wait()
+"""
+    run(script, database)
+    assert database.entries("exit") == ["written"]
+
+
+def test_execute_wrapper_that_is_added_during_a_request_stays(database: Database) -> None:
+    with start_site(database) as server:
+        assert server.post("/listed?other", "key", "").status_code == 200
+        assert server.client.get("/health").json()["wrappers"] == ["trace"]
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_installer_leaves_nothing_in_an_engines_pool(driver: str) -> None:
+    database = Database.create(install=False)
+    engine = create_engine(database.url(f"postgresql+{driver}"), pool_size=1, max_overflow=0)
+    with Session(engine) as session:
+        for source in (engine, engine.execution_options(isolation_level="AUTOCOMMIT"), sessionmaker(engine), session):
+            oncekey.install_schema(source)
+            wait_until("no connection", lambda: database.count(CONNECTIONS) == 0)
+        database.execute(f"CREATE ROLE {database.name}; CREATE SCHEMA refused AUTHORIZATION {database.name}")
+        with pytest.raises(oncekey.ConfigurationError):
+            oncekey.install_schema(engine, schema="refused")
+        wait_until("no connection", lambda: database.count(CONNECTIONS) == 0)
+        assert oncekey.once(session, lambda _: 1, scope="a", key="b") == 1
+    engine.dispose()
+
+
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+def test_installer_leaves_nothing_in_an_asynchronous_engines_pool(driver: str) -> None:
+    database = Database.create(install=False)
+    engine = create_async_engine(database.url(f"postgresql+{driver}"), pool_size=1, max_overflow=0)
+    for source in (engine, async_sessionmaker(engine), async_sessionmaker(engine)()):
+        asyncio.run(oncekey.ainstall_schema(source))
+        wait_until("no connection", lambda: database.count(CONNECTIONS) == 0)
+    assert database.count("oncekey.idempotency_keys") == 0
+
+
+def test_installer_closes_no_connection_of_the_application(database: Database) -> None:
+    url, backend = database.url("postgresql+psycopg"), text("SELECT pg_backend_pid()")
+    engine, shared = create_engine(url), create_engine(url, poolclass=StaticPool)
+    with engine.connect() as connection:
+        first = connection.scalar(backend)
+        connection.commit()
+        for source in (connection, Session(connection), sessionmaker(connection)):
+            oncekey.install_schema(source)
+    with Session(engine) as session, session.begin():
+        oncekey.install_schema(session)
+    with engine.connect() as connection:
+        assert connection.scalar(backend) == first
+    with shared.connect() as connection:
+        oncekey.install_schema(shared)
+        assert connection.scalar(backend)
+    engine.dispose()
+    shared.dispose()
+
+
+def test_database_objects_can_be_proxies(database: Database) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    with database.connect() as connection, Session(engine) as session:
+        for key, source in enumerate([connection, engine, session, sessionmaker(engine)]):
+            proxy = wrapt.ObjectProxy(source) if not callable(source) else wrapt.CallableObjectProxy(source)
+            assert oncekey.once(proxy, lambda _: "first", scope="a", key=key) == "first"
+            assert oncekey.once(proxy, lambda _: "second", scope="a", key=key) == "first"
+
+
+@pytest.mark.parametrize("kind", ["gunicorn", "sqlalchemy+asyncpg"])
+def test_missing_directory_for_metrics_loses_only_metrics(
+    database: Database, kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    directory = tmp_path / "metrics"
+    monkeypatch.setenv("PROMETHEUS_MULTIPROC_DIR", str(directory))
+    assert run("import oncekey", database) == ""
+    with Server.start(database, kind, sweep_interval=0.1) as server:
+        assert [is_replay(server.post("/transactional", "key", "insert a")) for _ in range(2)] == [False, True]
+        assert "metrics are being lost" in server.log()
+        directory.mkdir()
+        server.post("/transactional", "other", "insert a")
+        assert server.metric("oncekey_requests_total", outcome="executed") == 1
+        wait_until("the version", lambda: server.metric("oncekey_build_info"))
