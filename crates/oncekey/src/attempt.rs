@@ -297,7 +297,7 @@ impl<'a, D: Database> Attempt<'a, D> {
             Err(error) => {
                 counter!("oncekey_store_errors_total").increment(1);
                 tracing::error!(
-                    %route, %operation, error = &error as &dyn std::error::Error,
+                    %route, %operation, error = %error.with_causes(),
                     "cannot record the final response, so a retry may run the second closure again"
                 );
             }
@@ -357,7 +357,7 @@ impl<'a, D: Database> Attempt<'a, D> {
     /// if the client must not be told to retry.
     fn fail(&mut self, error: &Error, if_unavailable: Option<Problem>) -> Substitute {
         let (route, operation) = (&self.request.route, self.operation_id().map(tracing::field::display));
-        tracing::error!(%route, operation, error = error as &dyn std::error::Error, "the request's transaction failed");
+        tracing::error!(%route, operation, error = %error.with_causes(), "the request's transaction failed");
         match if_unavailable {
             Some(_) if error.is_conflict() => self.reject(Problem::new(Code::NotCommitted)),
             Some(problem) if error.is_transient() => {

@@ -141,6 +141,12 @@ impl Error {
         Self::Usage { kind, source: Some(source.into()) }
     }
 
+    /// Returns the message followed by those of its causes, for the log. Many loggers print only an error's own message.
+    pub(crate) fn with_causes(&self) -> String {
+        let chain = std::iter::successors(Some(self as &dyn std::error::Error), |error| error.source());
+        chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    }
+
     /// Returns whether the database failed in a way that a retry may overcome.
     pub(crate) fn is_transient(&self) -> bool {
         let is_listed = |state: &str| TRANSIENT_STATES.iter().any(|prefix| state.starts_with(prefix));

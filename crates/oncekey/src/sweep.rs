@@ -62,7 +62,7 @@ async fn sweep_until_idle<D: Database>(
             // Do not report a conflict. Above READ COMMITTED, it means that another process has swept the same records.
             Err(error) if error.is_conflict() => true,
             Err(error) => {
-                tracing::warn!(error = &error as &dyn std::error::Error, "cannot delete expired records");
+                tracing::warn!(error = %error.with_causes(), "cannot delete expired records");
                 gauge!("oncekey_store_up").set(0);
                 true
             }

@@ -259,6 +259,7 @@ async fn final_response_is_delivered_if_it_cannot_be_recorded() {
     };
     let first = send_then(&Once::new(pool.clone()), "k", "insert a", second).await;
     assert_eq!((first.summary().as_str(), log.count("cannot record the final response")), ("201", 1));
+    assert_ne!(log.count("error=a database call failed: attempted to acquire a connection on a closed pool"), 0);
     let retry = send_then(&shop.once().await, "k", "insert a", created).await;
     assert_eq!((retry.summary().as_str(), retry.body), ("201", first.body));
 }
