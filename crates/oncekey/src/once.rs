@@ -154,8 +154,9 @@ impl<D: Database> Once<D> {
 
     /// Sets how long the transaction may be idle between two statements before PostgreSQL ends it.
     ///
-    /// A host that freezes, or loses its network, keeps its keys for this long. A shorter limit frees them sooner,
-    /// but fails a closure that waits longer for something else. The default is 10 minutes.
+    /// A host that freezes, or loses its network, keeps its keys and its row locks for this long. A shorter limit frees
+    /// them sooner, but fails a closure that waits longer for something else. The default is 10 minutes. The time in
+    /// which a statement waits for a lock does not count; PostgreSQL's `lock_timeout` limits that.
     pub fn idle_timeout(self, timeout: Duration) -> Self {
         self.change(|settings| settings.idle_timeout = check_duration("idle_timeout", timeout, MAX_TIMEOUT_DAYS))
     }
