@@ -65,9 +65,10 @@ async def find_order(order_id: str, request: Request, account_id: Account, db: D
     has_id = or_(OrderRow.order_id == order_id, OrderRow.operation_id == order_id)
     if row := await db.scalar(select(OrderRow).where(has_id, OrderRow.account_id == account_id)):
         return Response(order_json(row), media_type="application/json")
-    if operation and operation.is_server_error:
+    # A 5xx with an operation ID is the result of the order. One without it means that the poll itself failed.
+    if operation and operation.is_server_error and "Oncekey-Operation-Id" not in operation.headers:
         return JSONResponse({"error": "cannot look up the order"}, 503)
-    if operation and operation.is_success and operation.json()["status"] == "processing":
+    if operation and operation.headers.get("Oncekey-Problem") == "in-progress":
         return JSONResponse({"order_id": order_id, "status": "processing"})
     return JSONResponse({"error": "no such order"}, 404)
 

@@ -254,7 +254,7 @@ impl Problem {
 
 /// Returns the value of `Retry-After`, rounded up to whole seconds. The minimum is 1, because 0 would invite a
 /// retry storm.
-pub fn retry_after_value(duration: Duration) -> HeaderValue {
+fn retry_after_value(duration: Duration) -> HeaderValue {
     let rounded_up = duration.as_secs() + u64::from(duration.subsec_nanos() > 0);
     HeaderValue::from(rounded_up.max(1))
 }

@@ -67,7 +67,7 @@ pub(crate) struct LayerState {
     pub(crate) bodies: Arc<SharedBodies>,
     pub(crate) session_calls: Arc<SessionCalls>,
     pub(crate) shadow_history: Arc<shadow::History>,
-    /// The path prefix of the operation status endpoints.
+    /// The path prefix of the URLs that clients poll.
     pub(crate) operations_path: Arc<str>,
 }
 

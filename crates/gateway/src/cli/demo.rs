@@ -183,7 +183,7 @@ A payment takes {seconds} seconds, so it gets a 202 after one. Start it, and the
 
   curl -i http://{proxy}/payments -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {payment_key}' -d amount=1200
 
-  curl -i http://{proxy}/oncekey/operations/{id}/response \
+  curl -i http://{proxy}/oncekey/operations/{id} \
     -H 'X-Account-Id: acc-1' -H 'Prefer: wait=60'
 
 Press Ctrl-C to stop.

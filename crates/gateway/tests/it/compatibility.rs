@@ -11,6 +11,7 @@ mod ingress;
 mod matrix;
 mod mcp;
 mod outcomes;
+mod pollers;
 pub(crate) mod proxies;
 mod redirects;
 mod restarts;

@@ -20,7 +20,7 @@ const EXPOSED: &str = "Idempotent-Replayed, Oncekey-Problem, Oncekey-Operation-I
 
 /// Headers that are exposed to browsers only in generated responses. In other responses they come
 /// from the inner service, which decides whether to expose them.
-const EXPOSED_IF_GENERATED: &str = "Location, Preference-Applied, ETag, Stripe-Should-Retry";
+const EXPOSED_IF_GENERATED: &str = "Location, Preference-Applied, Stripe-Should-Retry";
 
 /// A response extension that marks a generated response other than a problem.
 #[derive(Clone, Copy)]

@@ -223,7 +223,7 @@ impl KeyedExchange {
         let (outcome, mut response) = self.respond(result, identity.scope(), id);
         self.outcome = outcome;
         if matches!(outcome, OutcomeLabel::InProgress) && self.route.has_polls() && !self.is_grpc {
-            response.headers_mut().insert(LOCATION, layer.status_url(is_nested.then_some(&path), id));
+            response.headers_mut().insert(LOCATION, layer.poll_url(is_nested.then_some(&path), id));
             self.outcome = OutcomeLabel::Accepted;
         }
         self.route.metrics().record_overhead(started.elapsed(), &timers);

@@ -1,22 +1,20 @@
-//! The status and response endpoints for long operations (protocol rule L3). They extract the
-//! scope like the routes do, so clients only see their own operations.
+//! Answers the polls of long operations (protocol rule L3). A poll's scope is extracted like that of the original
+//! request, so clients only see their own operations.
 //!
-//! `GET {operations_path}/ID` returns the status, and `GET {operations_path}/ID/response` returns the
-//! recorded response.
+//! `GET {operations_path}/ID` returns 202 while the operation runs, and then its response. Standard pollers stop at
+//! the first answer that is not 202, and take its status for the operation's result.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, LOCATION, RETRY_AFTER};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION};
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
-use oncekey_core::problem::retry_after_value;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
 use oncekey_core::redirect::MAX_REDIRECTS;
-use oncekey_core::response::RecordedBody;
+use oncekey_core::response::{RecordedBody, retain};
 use oncekey_core::{EffectiveState, OperationId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
-use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::body::ResponseBody;
@@ -25,25 +23,20 @@ use crate::request::key::scope_at_path;
 use crate::request::prefer::preference;
 use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
-use crate::response::{OPERATION_ID, PREFERENCE_APPLIED, header_value, problem_response, replay_response};
+use crate::response::{PREFERENCE_APPLIED, header_value, problem_response, replay_response};
 use crate::route::Route;
 use crate::service::LayerState;
 
 pub(crate) const DEFAULT_PATH: &str = "/oncekey/operations";
 const QUERY_PREFIX: &str = "oncekey-operation=";
 
-/// The `Cache-Control` value for polls. A shared cache could show the result to another account, and
-/// any cache could serve a stale one.
-const PRIVATE_NO_CACHE: HeaderValue = HeaderValue::from_static("private, no-cache");
-
-/// Returns whether `path` can be the prefix of the endpoints.
+/// Returns whether `path` can be the prefix of the URLs that clients poll.
 pub(crate) fn is_valid_path(path: &str) -> bool {
     path.starts_with('/') && !path.ends_with('/') && path.parse::<Uri>().is_ok_and(|uri| uri.path() == path)
 }
 
 pub(crate) struct OperationQuery {
     id: Option<OperationId>,
-    wants_response: bool,
     /// The index of the first route with polls. Its settings apply until the record's route is known.
     default_route_index: usize,
 }
@@ -56,13 +49,9 @@ impl OperationQuery {
         }
         let from_path = || original_uri(head).path().strip_prefix(&*shared.operations_path)?.strip_prefix('/');
         let from_query = || outer_uri(head)?.query()?.strip_prefix(QUERY_PREFIX);
-        let rest = from_query().or_else(from_path)?;
+        let id = from_query().or_else(from_path)?;
         let default_route_index = shared.routes.iter().position(Route::has_polls)?;
-        let (id, wants_response) = match rest.strip_suffix("/response") {
-            Some(id) => (id, true),
-            None => (rest, false),
-        };
-        Some(Self { id: id.parse().ok(), wants_response, default_route_index })
+        Some(Self { id: id.parse().ok(), default_route_index })
     }
 }
 
@@ -71,7 +60,7 @@ impl LayerState {
     ///
     /// A nested router receives requests only for its own paths, so `operations_path` would not
     /// reach the layer. Given the path of an [`outer_uri`], the URL uses that instead.
-    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: OperationId) -> HeaderValue {
+    pub(crate) fn poll_url(&self, outer_path: Option<&str>, id: OperationId) -> HeaderValue {
         header_value(match outer_path {
             // Clients read a URL such as `//orders` as a host name. The prefix `/.` keeps it a path.
             Some(path) if path.starts_with("//") || path.starts_with("/\\") => format!("/.{path}?{QUERY_PREFIX}{id}"),
@@ -102,9 +91,8 @@ impl LayerState {
                 && self.is_visible(snapshot, &caller_scopes)
         };
         let wait = preferred_wait(&head.headers, default_route);
-        let if_none_match = head.headers.get(IF_NONE_MATCH).filter(|_| !query.wants_response);
         let snapshot = match query.id {
-            Some(id) => self.poll_record(id, wait, if_none_match, is_visible).await,
+            Some(id) => self.poll_record(id, wait, is_visible).await,
             None => Ok(None),
         };
         let snapshot = match snapshot {
@@ -120,11 +108,10 @@ impl LayerState {
         };
         let route = self.routes.iter().find(|route| was_created_on(route, &snapshot)).unwrap_or(default_route);
         let state = self.effective_state(&snapshot);
-        let mut response = match (state, query.wants_response) {
-            (EffectiveState::Absent, _) => return not_found(route),
-            (_, true) => self.recorded_response(&snapshot, state, route, &head),
-            (_, false) => status_response(&snapshot, state, route, &head.headers),
-        };
+        if state == EffectiveState::Absent {
+            return not_found(route);
+        }
+        let mut response = self.recorded_response(&snapshot, state, route, &head);
         if wait.is_some() {
             response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("wait"));
         }
@@ -151,7 +138,7 @@ impl LayerState {
         };
         let found = match query.id {
             Some(id) => {
-                self.find_record(id, None, None, can_be_polled).await.map_err(|error| problem(problem_code(&error)))?
+                self.find_record(id, None, can_be_polled).await.map_err(|error| problem(problem_code(&error)))?
             }
             None => None,
         };
@@ -174,7 +161,11 @@ impl LayerState {
         // A client whose credentials have expired must still learn that it has to sign in.
         let asks_to_sign_in = |status: StatusCode| status == StatusCode::UNAUTHORIZED || status.is_redirection();
         Err(Box::new(match auth.check(head, head.method.as_str(), original_uri(head).path()).await {
-            Err(Rejection::Denied(denial)) if asks_to_sign_in(denial.status()) => denied_response(*denial, route),
+            Err(Rejection::Denied(denial)) if asks_to_sign_in(denial.status()) => {
+                let mut response = denied_response(*denial, route);
+                forbid_caching(response.headers_mut());
+                response
+            }
             Err(Rejection::Problem(rejection)) => problem(rejection.code),
             Ok(_) | Err(Rejection::Denied(_)) => not_found(route),
         }))
@@ -187,7 +178,7 @@ impl LayerState {
         id: OperationId,
     ) -> Result<Option<State>, StoreError> {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
-        let visible = self.poll_record(id, None, None, |snapshot| self.is_visible(snapshot, &caller_scopes)).await?;
+        let visible = self.poll_record(id, None, |snapshot| self.is_visible(snapshot, &caller_scopes)).await?;
         Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
             EffectiveState::Absent => None,
             EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
@@ -215,21 +206,17 @@ impl LayerState {
 
     /// Returns the record if the caller may see it.
     ///
-    /// With `wait`, long-polls until the operation ends or stops matching `if_none_match`. Never
-    /// waits for another scope's record, because the delay would reveal that it exists.
+    /// With `wait`, long-polls until the operation ends. Never waits for another scope's record,
+    /// because the delay would reveal that it exists.
     async fn find_record(
         &self,
         id: OperationId,
         wait: Option<Duration>,
-        if_none_match: Option<&HeaderValue>,
         is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
     ) -> Result<Option<RecordSnapshot>, StoreError> {
         let deadline = Instant::now() + wait.unwrap_or_default();
         let should_return = |snapshot: &RecordSnapshot| {
-            let state = self.effective_state(snapshot);
-            let changed =
-                if_none_match.is_some_and(|if_none_match| !etag_matches(if_none_match, &etag(snapshot, state)));
-            changed || !is_in_progress(state) || state == EffectiveState::Abandoned || !is_visible(snapshot)
+            self.effective_state(snapshot) != EffectiveState::Processing || !is_visible(snapshot)
         };
         let snapshot = self.engine.wait_for_record(id, deadline, should_return).await?;
         Ok(snapshot.filter(|snapshot| is_visible(snapshot)))
@@ -241,10 +228,9 @@ impl LayerState {
         &self,
         id: OperationId,
         wait: Option<Duration>,
-        if_none_match: Option<&HeaderValue>,
         is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
     ) -> Result<Option<RecordSnapshot>, StoreError> {
-        match self.find_record(id, wait, if_none_match, &is_visible).await? {
+        match self.find_record(id, wait, &is_visible).await? {
             Some(found) if self.effective_state(&found) == EffectiveState::Abandoned => {
                 Ok(self.engine.end_abandoned(&found.record).await?.filter(is_visible))
             }
@@ -279,8 +265,7 @@ impl LayerState {
                     // A response that an operator supplied may contain the route's key header,
                     // because the admin API does not know that header's name.
                     response.headers_mut().remove(&route.key_header);
-                    // The application wrote this response for a POST, which caches do not store.
-                    response.headers_mut().entry(CACHE_CONTROL).or_insert(PRIVATE_NO_CACHE);
+                    forbid_caching(response.headers_mut());
                     return response;
                 }
                 Err(problem) => problem,
@@ -288,8 +273,8 @@ impl LayerState {
         };
         let retry_after = Some(route.policy.timing.retry_after);
         let mut response = problem_response(&problem.with_operation_id(id), &route.response_options, retry_after);
-        if is_in_progress(state) {
-            response.headers_mut().insert(LOCATION, self.status_url(outer_uri(head).map(Uri::path), id));
+        if matches!(state, EffectiveState::Processing | EffectiveState::Abandoned) {
+            response.headers_mut().insert(LOCATION, self.poll_url(outer_uri(head).map(Uri::path), id));
         }
         response
     }
@@ -337,7 +322,11 @@ fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
 /// Builds the 404 response. It is also used for another scope's operation, which must be
 /// indistinguishable from a missing one.
 fn not_found(route: &Route) -> Response<ResponseBody> {
-    const BODY: &str = r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found; repeat the POST with the same key."}"#;
+    const BODY: &str = concat!(
+        r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found. "#,
+        "If your credentials are unchanged, repeat the POST with the same key. ",
+        r#"Otherwise the operation may exist, and repeating the POST could execute it again."}"#,
+    );
     let mut response = Response::new(ResponseBody::whole(BODY.into()));
     *response.status_mut() = StatusCode::NOT_FOUND;
     response.extensions_mut().insert(Generated);
@@ -347,85 +336,11 @@ fn not_found(route: &Route) -> Response<ResponseBody> {
     response
 }
 
-#[derive(Serialize)]
-struct OperationStatus {
-    operation_id: String,
-    status: &'static str,
-    created_at: String,
-    started_at: String,
-    completed_at: Option<String>,
-    response_status: Option<u16>,
-}
-
-fn status_response(
-    snapshot: &RecordSnapshot,
-    state: EffectiveState,
-    route: &Route,
-    headers: &HeaderMap,
-) -> Response<ResponseBody> {
-    let record = &snapshot.record;
-    let times = &record.times;
-    let in_progress = is_in_progress(state);
-    let ended = times.ended.filter(|_| matches!(state, EffectiveState::Completed | EffectiveState::Failed));
-    let status = OperationStatus {
-        operation_id: record.identity.id().to_string(),
-        status: status_label(state),
-        created_at: times.created.to_string(),
-        started_at: times.started.to_string(),
-        completed_at: ended.map(|ended| ended.to_string()),
-        response_status: record.response_status.filter(|_| !in_progress),
-    };
-    let tag = etag(snapshot, state);
-    let not_modified = headers.get(IF_NONE_MATCH).is_some_and(|if_none_match| etag_matches(if_none_match, &tag));
-    let body = if not_modified {
-        Vec::new()
-    } else {
-        serde_json::to_vec(&status).expect("strings and numbers serialize to JSON")
-    };
-    let mut response = Response::new(ResponseBody::whole(body.into()));
-    if not_modified {
-        *response.status_mut() = StatusCode::NOT_MODIFIED;
-    }
-    response.extensions_mut().insert(Generated);
-    let response_headers = response.headers_mut();
-    response_headers.clone_from(route.response_options.headers());
-    if !not_modified {
-        response_headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    }
-    response_headers.insert(CACHE_CONTROL, PRIVATE_NO_CACHE);
-    response_headers.insert(ETAG, header_value(&tag));
-    response_headers.insert(OPERATION_ID, record.identity.id().into());
-    if in_progress {
-        response_headers.insert(RETRY_AFTER, retry_after_value(route.policy.timing.retry_after));
-    }
-    response
-}
-
-const fn is_in_progress(state: EffectiveState) -> bool {
-    matches!(state, EffectiveState::Processing | EffectiveState::Abandoned)
-}
-
-const fn status_label(state: EffectiveState) -> &'static str {
-    match state {
-        EffectiveState::Processing | EffectiveState::Abandoned => "processing",
-        EffectiveState::Completed => "completed",
-        EffectiveState::Failed => "failed",
-        EffectiveState::Unknown | EffectiveState::Absent => "unknown",
-    }
-}
-
-/// The tag changes whenever the reported status does.
-fn etag(snapshot: &RecordSnapshot, state: EffectiveState) -> String {
-    let started = snapshot.record.times.started.as_micros();
-    let ended = snapshot.record.times.ended.map_or(0, oncekey_core::Timestamp::as_micros);
-    format!("\"{}-{started:x}-{ended:x}\"", status_label(state))
-}
-
-fn etag_matches(if_none_match: &HeaderValue, tag: &str) -> bool {
-    let mut tags = if_none_match
-        .to_str()
-        .unwrap_or_default()
-        .split(',')
-        .map(|candidate| candidate.trim().trim_start_matches("W/"));
-    tags.any(|candidate| candidate == tag || candidate == "*")
+/// Replaces the caching headers that another service wrote. The application meant them for a POST, which caches do not
+/// store. On a poll, they would let a shared cache show the response to another account.
+fn forbid_caching(headers: &mut HeaderMap) {
+    // Some CDNs and proxies obey these instead of `Cache-Control`, as they do `CDN-Cache-Control` (RFC 9213).
+    const OVERRIDES: [&str; 4] = ["edge-control", "expires", "surrogate-control", "x-accel-expires"];
+    retain(headers, |name| !name.as_str().ends_with("-cache-control") && !OVERRIDES.contains(&name.as_str()));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-store"));
 }

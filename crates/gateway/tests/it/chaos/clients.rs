@@ -112,7 +112,7 @@ impl Clients {
         let mut poll = None;
         for attempt in 1.. {
             match self.send(key, poll.as_ref().unwrap_or(order), rng.usize(..NODES), REQUEST_TIMEOUT).await {
-                Seen::Running(location) => poll = Some(TestRequest::get(format!("{location}/response")).scope("acc-1")),
+                Seen::Running(location) => poll = Some(TestRequest::get(location).scope("acc-1")),
                 seen if seen.is_final() => return,
                 _ => poll = None,
             }

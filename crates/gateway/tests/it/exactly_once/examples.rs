@@ -107,7 +107,7 @@ async fn check_slow_order(client: &Client) {
     let id = first.header("oncekey-operation-id").expect("operation ID");
     let status = async || send(TestRequest::get(format!("/orders/{id}")).scope("acc-1")).await.json()["status"].take();
     assert!(matches!(status().await.as_str(), Some("processing" | "created")));
-    let poll = TestRequest::get(format!("/oncekey/operations/{id}/response")).scope("acc-1");
+    let poll = TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1");
     assert_eq!(send(poll.header("prefer", "wait=30")).await.status, 201);
     assert_eq!(status().await, "created");
 }

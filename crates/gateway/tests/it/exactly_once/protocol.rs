@@ -320,26 +320,23 @@ async fn poll_ends_the_attempt_of_a_dead_gateway() {
         locations.push(fixture.gateway.send(&request(key)).await.header("location").expect("Location").to_owned());
         fixture.wait_for_claim(key, 1).await;
     }
-    let poll = async |index: usize, suffix| {
-        peer.send(&TestRequest::get(format!("{}{suffix}", locations[index])).scope("acc-1")).await
-    };
+    let poll = async |index: usize| peer.send(&TestRequest::get(&locations[index]).scope("acc-1")).await;
     fixture.gateway.process.kill9().await.expect("SIGKILL");
     fixture.sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
 
-    // Once a poll has said `failed`, the attempt cannot commit. A repeated request can.
-    assert_eq!(poll(0, "").await.json()["status"], "failed");
+    // Once a poll has said `not-committed`, the attempt cannot commit. A repeated request can.
+    assert_problem(&poll(0).await, 503, "not-committed");
     assert!(!fixture.try_complete("lost", 1).await);
-    assert_problem(&poll(0, "/response").await, 503, "not-committed");
     assert_problem(&peer.send(&request("lost")).await, 202, "in-progress");
     assert!(fixture.try_complete("lost", 2).await);
-    assert_committed(&poll(0, "/response").await);
+    assert_committed(&poll(0).await);
 
-    // An attempt that no poll has ended can still commit, and is not called `failed` while it does.
+    // An attempt that no poll has ended can still commit, and is not reported as failed while it does.
     fixture.sql.execute("BEGIN").await;
     assert!(fixture.try_complete("committing", 1).await);
-    assert_problem(&poll(1, "").await, 503, "store-unavailable");
+    assert_problem(&poll(1).await, 503, "store-unavailable");
     fixture.sql.execute("COMMIT").await;
-    assert_committed(&poll(1, "/response").await);
+    assert_committed(&poll(1).await);
 }
 
 #[tokio::test]

@@ -301,7 +301,7 @@ pub(crate) fn order(key: &str) -> TestRequest {
 /// Returns a poll for the result of the operation that `response` belongs to.
 pub(crate) fn response_poll(response: &TestResponse) -> TestRequest {
     let id = response.header("oncekey-operation-id").expect("operation ID");
-    TestRequest::get(format!("/oncekey/operations/{id}/response"))
+    TestRequest::get(format!("/oncekey/operations/{id}"))
 }
 
 /// Like [`order`], as raw bytes with extra header lines.

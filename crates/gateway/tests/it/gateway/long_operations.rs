@@ -4,7 +4,7 @@
 //! `x-serial`. It holds a request with `x-test-gate` until the test opens that gate.
 
 use futures_util::future::join_all;
-use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, scratch_dir, wait_until};
+use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse, scratch_dir, wait_until};
 use serde_json::json;
 
 use super::copy::{open, sqlite_url};
@@ -38,19 +38,9 @@ async fn wait_for_answer(gateway: &Gateway, request: &TestRequest) -> TestRespon
     wait_until("an answer", async || Some(gateway.send(request).await).filter(|response| response.status != 202)).await
 }
 
-/// Polls until the operation is no longer `processing` and returns its state.
-async fn wait_for_outcome(client: &Client, location: &str) -> serde_json::Value {
-    wait_until("the operation to finish", async || {
-        let state = client.call(&get(location)).await.expect("response").json();
-        (state["status"] != "processing").then_some(state)
-    })
-    .await
-}
-
 #[tokio::test]
 async fn long_operation_executes_once_and_serves_response() {
     let (upstream, gateway) = setup(SETTINGS).await;
-    let client = gateway.client();
 
     // The 202 tells the client where to poll.
     let accepted = gateway.send(&slow_order("k")).await;
@@ -65,38 +55,21 @@ async fn long_operation_executes_once_and_serves_response() {
 
     // While the operation runs, polls and retries report that it is in progress.
     upstream.wait_for_requests(1).await;
-    let state = client.call(&get(&url)).await.expect("response");
-    let running = state.json();
-    let etag = state.header("etag").expect("ETag header").to_owned();
-    assert_eq!(running["status"], "processing");
-    assert_eq!(running["completed_at"], json!(null));
-    assert!(running["started_at"].is_string() && running["created_at"].is_string(), "{running}");
-    let not_modified = client.call(&get(&url).header("if-none-match", &etag)).await.expect("response");
-    assert_eq!((not_modified.status.as_u16(), not_modified.body.len()), (304, 0));
-    let early = client.call(&get(&format!("{url}/response"))).await.expect("response");
-    assert_in_progress(&early, &url);
+    assert_in_progress(&gateway.send(&get(&url)).await, &url);
     let retry = gateway.send(&slow_order("k")).await;
     assert_in_progress(&retry, &url);
     let reused = gateway.send(&slow_order("k").json(r#"{"amount":1}"#)).await;
     assert_eq!(reused.problem(), Some("key-reused"));
 
     // A long poll returns as soon as the operation finishes.
-    let long_poll = get(&url).header("prefer", "wait=60").header("if-none-match", &etag);
-    let (waited, ()) = tokio::join!(client.call(&long_poll), async { upstream.open_gate("k") });
-    assert_eq!(waited.expect("response").json()["status"], "completed");
-    let state = wait_for_outcome(&client, &url).await;
-    assert_eq!(state["status"], "completed");
-    assert_eq!(state["response_status"], 201);
-    assert_eq!(state["operation_id"], json!(id));
-    assert_eq!(state["created_at"], running["created_at"]);
-    assert!(state["completed_at"].as_str() > state["started_at"].as_str(), "{state}");
-    let response = client.call(&get(&format!("{url}/response"))).await.expect("response");
+    let long_poll = get(&url).header("prefer", "wait=60");
+    let (response, ()) = tokio::join!(gateway.send(&long_poll), async { upstream.open_gate("k") });
     let replay = wait_for_answer(&gateway, &slow_order("k")).await;
     assert_eq!(response.status, 201);
     assert_eq!(replay.status, 201);
-    assert!(replay.is_replay());
+    assert!(response.is_replay() && replay.is_replay());
     assert_eq!((response.header("x-serial"), &response.body), (Some("1"), &replay.body));
-    assert_eq!((response.header("cache-control"), replay.header("cache-control")), (Some("private, no-cache"), None));
+    assert_eq!((response.header("cache-control"), replay.header("cache-control")), (Some("private, no-store"), None));
     assert_eq!(upstream.total(), 1);
 }
 
@@ -106,19 +79,18 @@ async fn foreign_or_missing_operation_is_not_found() {
     let url = location(&gateway.send(&slow_order("k")).await);
     let missing = "/oncekey/operations/00000000-0000-8000-8000-000000000000";
     for (request, status) in [
-        (get(&url), 200),
+        (get(&url), 202),
         (TestRequest::get(&url).scope("acc-2"), 404),
         (get(missing), 404),
         (get("/oncekey/operations/none"), 404),
         (TestRequest::get(&url), 400),
-        (TestRequest::get(format!("{url}/response")).scope("acc-2"), 404),
     ] {
         assert_eq!(gateway.send(&request).await.status.as_u16(), status, "{request:?}");
     }
 }
 
 #[tokio::test]
-async fn status_path_passes_through_if_no_route_has_polls() {
+async fn operations_path_passes_through_if_no_route_has_polls() {
     let (_upstream, gateway) = setup("[[route]]\npath = \"/orders\"\n").await;
     assert_eq!(gateway.send(&get("/oncekey/operations/1")).await.header("x-serial"), Some("1"));
 }
@@ -129,7 +101,7 @@ async fn operations_path_can_be_changed() {
     let accepted = gateway.send(&slow_order("k")).await;
     assert!(location(&accepted).starts_with("/jobs/"));
     upstream.open_gate("k");
-    assert_eq!(wait_for_outcome(&gateway.client(), &location(&accepted)).await["status"], "completed");
+    assert_eq!(wait_for_answer(&gateway, &get(&location(&accepted))).await.status, 201);
 }
 
 #[tokio::test]
@@ -137,17 +109,14 @@ async fn failed_operation_runs_again_only_when_its_request_is_repeated() {
     let (upstream, gateway) = setup(SETTINGS).await;
     let url = location(&gateway.send(&slow_order("k").header("x-test-status", "429")).await);
     upstream.open_gate("k");
-    let state = wait_for_outcome(&gateway.client(), &url).await;
-    assert_eq!(state["status"], "failed");
-    assert_eq!(state["response_status"], 429);
-    let last = gateway.send(&get(&format!("{url}/response"))).await;
+    let last = wait_for_answer(&gateway, &get(&url)).await;
     assert_eq!((last.status.as_u16(), last.header("x-serial")), (429, Some("1")));
     assert!(!last.is_replay(), "the key can execute again");
     assert_eq!(upstream.total(), 1);
 
     assert_in_progress(&gateway.send(&order("k").header("x-test-gate", "again")).await, &url);
     upstream.open_gate("again");
-    assert_eq!(wait_for_outcome(&gateway.client(), &url).await["status"], "completed");
+    assert_eq!(wait_for_answer(&gateway, &get(&url)).await.status, 201);
     assert_eq!(upstream.total(), 2);
 }
 
@@ -158,8 +127,7 @@ async fn failure_without_a_stored_body_asks_for_a_retry() {
     let request = slow_order("k").header("x-test-status", "429").header("x-test-body-bytes", "2048");
     let url = location(&gateway.send(&request).await);
     upstream.open_gate("k");
-    assert_eq!(wait_for_outcome(&gateway.client(), &url).await["status"], "failed");
-    let last = gateway.send(&get(&format!("{url}/response"))).await;
+    let last = wait_for_answer(&gateway, &get(&url)).await;
     assert_problem(&last, 502, "upstream-unreachable");
     assert_eq!(last.json()["retry"], "same-key");
 }
@@ -170,10 +138,7 @@ async fn unknown_outcome_is_reported() {
     let request = slow_order("k").header("x-test-status", "502");
     let url = location(&gateway.send(&request).await);
     upstream.open_gate("k");
-    let state = wait_for_outcome(&gateway.client(), &url).await;
-    assert_eq!(state["status"], "unknown");
-    assert_eq!(state["completed_at"], json!(null));
-    assert_problem(&gateway.send(&get(&format!("{url}/response"))).await, 504, "outcome-unknown");
+    assert_problem(&wait_for_answer(&gateway, &get(&url)).await, 504, "outcome-unknown");
     assert_problem(&wait_for_answer(&gateway, &request).await, 504, "outcome-unknown");
     assert_eq!(upstream.total(), 1);
 }
@@ -194,17 +159,13 @@ async fn only_operations_of_routes_with_polls_can_be_read() {
     let routes = "[[route]]\npath = \"/api-keys\"\n[[route]]\npath = \"/reports\"\nresponse_timeout = \"1m\"\n\
                   scope = [\"header:X-User\", \"header:X-Account-Id\"]\n";
     let (_upstream, gateway) = setup(&format!("{SETTINGS}{routes}")).await;
-    for (path, status) in [("/api-keys", 404), ("/reports", 200)] {
+    for (path, status) in [("/api-keys", 404), ("/reports", 201)] {
         let response = gateway.send(&TestRequest::post(path).scope("acc-1").key(&path[1..]).json("{}")).await;
         let url = format!("/oncekey/operations/{}", response.header("oncekey-operation-id").expect("operation ID"));
         assert_eq!(gateway.send(&get(&url)).await.status, status, "{path}");
         // With `X-User`, the caller has a different scope on `/reports`. The rules of `/orders` ignore
         // that header, so applying them here would expose another user's response.
-        assert_eq!(
-            gateway.send(&get(&format!("{url}/response")).header("x-user", "other")).await.status,
-            404,
-            "{path}"
-        );
+        assert_eq!(gateway.send(&get(&url).header("x-user", "other")).await.status, 404, "{path}");
     }
 }
 
@@ -213,7 +174,7 @@ async fn operation_with_method_override_can_be_polled() {
     let (upstream, gateway) = setup(&format!("{SETTINGS}methods = [\"PATCH\"]\n")).await;
     let accepted = gateway.send(&slow_order("k").header("x-http-method-override", "PATCH")).await;
     upstream.open_gate("k");
-    assert_eq!(wait_for_outcome(&gateway.client(), &location(&accepted)).await["status"], "completed");
+    assert_eq!(wait_for_answer(&gateway, &get(&location(&accepted))).await.status, 201);
 }
 
 #[tokio::test]
@@ -241,7 +202,7 @@ async fn resolved_response_does_not_carry_a_copied_key_header() {
     let id = lost.header("oncekey-operation-id").expect("operation ID");
     let resolution = r#"{"as":"completed","response":{"status":200,"headers":{"X-Key":"another"}}}"#;
     gateway.admin_send(&TestRequest::post(format!("/api/v1/records/{id}/resolve")).json(resolution)).await;
-    for (request, key) in [(request, Some("k")), (get(&format!("/oncekey/operations/{id}/response")), None)] {
+    for (request, key) in [(request, Some("k")), (get(&format!("/oncekey/operations/{id}")), None)] {
         let response = wait_for_answer(&gateway, &request).await;
         assert_eq!((response.status.as_u16(), response.header("x-key")), (200, key));
     }
@@ -256,7 +217,7 @@ async fn shutdown_waits_for_an_operation_that_got_a_202() {
     wait_until("the listener to close", async || tokio::net::TcpStream::connect(gateway.address).await.err()).await;
     upstream.open_gate("k");
     gateway.process.wait_for_exit(oncekey_testkit::TEST_TIMEOUT).await.expect("process should exit");
-    assert_eq!(peer.send(&get(&url)).await.json()["status"], "completed");
+    assert_eq!(peer.send(&get(&url)).await.status, 201);
 }
 
 /// Sends each of 100 operations three times, to both nodes, and polls it on the node that does not execute it.
@@ -272,11 +233,11 @@ async fn assert_operations_execute_once(store: &str) {
         for node in [peer, owner] {
             assert_in_progress(&node.send(&request).await, &url);
         }
-        assert_eq!(peer.send(&get(&url)).await.json()["status"], "processing");
+        assert_eq!(peer.send(&get(&url)).await.status, 202);
         assert_eq!(peer.send(&TestRequest::get(&url).scope("acc-2")).await.status, 404);
 
         upstream.open_gate(&key);
-        let polled = wait_for_answer(peer, &get(&format!("{url}/response")).header("prefer", "wait=10")).await;
+        let polled = wait_for_answer(peer, &get(&url).header("prefer", "wait=10")).await;
         let replay = wait_for_answer(owner, &request).await;
         assert_eq!((polled.status.as_u16(), replay.status.as_u16(), replay.is_replay()), (201, 201, true));
         let serials: Vec<_> =
@@ -297,7 +258,7 @@ async fn assert_crash_is_reported_once_the_lease_ends(store: &str) {
     let accepted = owner.send(&slow_order("k")).await;
     let url = location(&accepted);
     upstream.wait_for_requests(1).await;
-    assert_eq!(peer.send(&get(&url)).await.json()["status"], "processing", "control");
+    assert_eq!(peer.send(&get(&url)).await.status, 202, "control");
     let long_poll = peer.send_in_background(&get(&url).header("prefer", "wait=60"));
 
     owner.process.kill9().await.expect("SIGKILL");
@@ -305,11 +266,10 @@ async fn assert_crash_is_reported_once_the_lease_ends(store: &str) {
     let store = open(store, "default").await;
     wait_until("the lease to end", async || store.get(id).await.expect("read").filter(|found| !found.owner_alive))
         .await;
-    assert_eq!(peer.send(&get(&url)).await.json()["status"], "unknown");
-    assert_eq!(long_poll.await.json()["status"], "unknown");
-    for request in [get(&format!("{url}/response")), slow_order("k")] {
+    for request in [get(&url), slow_order("k")] {
         assert_problem(&peer.send(&request).await, 504, "outcome-unknown");
     }
+    assert_problem(&long_poll.await, 504, "outcome-unknown");
     assert_eq!(upstream.total(), 1);
 }
 

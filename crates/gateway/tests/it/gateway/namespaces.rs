@@ -21,9 +21,9 @@ async fn assert_namespaces_are_isolated(store: &str) {
 
     // Staging can neither read nor purge the production record.
     let poll = TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1");
-    for (gateway, status) in [(&production, 200), (&staging, 404)] {
+    for (gateway, status, poll_status) in [(&production, 200, 201), (&staging, 404, 404)] {
         assert_eq!(gateway.admin_get(&format!("/api/v1/records/{id}")).await.status, status);
-        assert_eq!(gateway.send(&poll).await.status, status);
+        assert_eq!(gateway.send(&poll).await.status, poll_status);
     }
     assert!(!staging.run_cli_with_env(&[], &["records", "purge", id, "--yes"]).status.success());
     let purge = TestRequest::post("/api/v1/records/purge").json(r#"{"all":true}"#);

@@ -73,7 +73,7 @@ async fn generated_responses_have_cors_headers() {
     let mut service = oncekey.layer().layer(Upstream::hanging());
     let poll = |key| Request::get(format!("/oncekey/operations/{}", id(key))).header("X-Account-Id", "acc-1");
     // The key `a b` is invalid because it contains a space.
-    for (request, status) in [(post("a b"), 400), (post("k"), 202), (poll("k"), 200), (poll("other"), 404)] {
+    for (request, status) in [(post("a b"), 400), (post("k"), 202), (poll("k"), 202), (poll("other"), 404)] {
         let response = send(&mut service, request, ADMIN).await;
         assert_eq!((response.status().as_u16(), header_values(&response, ALLOW_ORIGIN)), (status, vec![ADMIN]));
         assert_eq!(header_values(&response, "access-control-allow-credentials"), ["true"]);

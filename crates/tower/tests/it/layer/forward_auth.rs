@@ -161,13 +161,15 @@ async fn poll_is_authorized_as_the_original_request() {
     let response = harness.send(with_token(post("k"), "ann.1")).await;
     let location = &format!("/oncekey/operations/{}", header_values(&response, "oncekey-operation-id")[0]);
     let missing = format!("/oncekey/operations/{}", id("missing"));
-    assert_eq!(harness.send(with_token(Request::get(location), "ann.2")).await.status(), 200);
+    assert_eq!(harness.send(with_token(Request::get(location), "ann.2")).await.status(), 201);
     let call = calls.lock().pop().unwrap();
     assert_eq!([&call["x-forwarded-method"], &call["x-forwarded-uri"]], ["POST", "/orders"]);
     // Everyone else gets the same response as for an operation that does not exist.
     for (token, status) in [("bob.1", 404), ("200", 404), ("401", 401), ("302", 302), ("403", 404), ("500", 503)] {
         for path in [&missing, location] {
-            assert_eq!(harness.send(with_token(Request::get(path), token)).await.status(), status, "{token}");
+            let response = harness.send(with_token(Request::get(path), token)).await;
+            assert_eq!(response.status(), status, "{token}");
+            assert!(header_values(&response, "cache-control").concat().contains("no-store"), "{token}");
             let asked = calls.lock().pop().unwrap();
             assert!(
                 status == 503 || asked["x-forwarded-uri"] == *path,

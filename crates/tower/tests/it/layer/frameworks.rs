@@ -239,7 +239,7 @@ mod nested_routers {
     async fn send_and_poll(app: &Router, uri: &str) -> String {
         let accepted = app.clone().oneshot(order(uri, Some("k"))).await.unwrap();
         assert_eq!(accepted.status(), 202, "{uri}");
-        let mut request = poll(&format!("{}/response", header_values(&accepted, "Location")[0]), "acc-1");
+        let mut request = poll(header_values(&accepted, "Location")[0], "acc-1");
         request.headers_mut().insert("prefer", "wait=30".parse().unwrap());
         let Reply { status, body, .. } = send(app, request).await;
         assert_eq!(status, 200, "{uri}");
@@ -281,15 +281,14 @@ mod nested_routers {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn location_reports_status_to_owner_only() {
+    async fn location_answers_the_owner_only() {
         let oncekey = with_polls("/orders").build().await.unwrap();
         let app = nest_twice(slow_api().layer(oncekey.layer()));
         let location = format!("/a/orders?oncekey-operation={}", id("k"));
-        for request in [order("/a/orders", Some("k")), poll(&format!("{location}/response"), "acc-1")] {
+        for request in [order("/a/orders", Some("k")), poll(&location, "acc-1")] {
             assert_eq!(header_values(&app.clone().oneshot(request).await.unwrap(), "Location"), [&location]);
         }
-        let Reply { status, body, .. } = send(&app, poll(&location, "acc-1")).await;
-        assert!(status == 200 && body.contains(r#""status":"processing""#), "{status} {body}");
+        assert_eq!(send(&app, poll(&location, "acc-1")).await.status, 202);
         assert_eq!(send(&app, poll(&location, "acc-2")).await.status, 404);
     }
 

@@ -68,7 +68,7 @@ async fn scope_by_path_separates_callers_and_paths() {
     assert_eq!(harness.send(request("a", "/PAY/%31").body(full("")).unwrap()).await.status(), 409);
     let response = harness.send(request("a", "/pay/3").body(full("")).unwrap()).await;
     let url = format!("/oncekey/operations/{}", header_values(&response, "oncekey-operation-id")[0]);
-    for (account, status) in [("a", 200), ("b", 404)] {
+    for (account, status) in [("a", 201), ("b", 404)] {
         let poll = Request::get(&url).header("X-Account-Id", account);
         assert_eq!(harness.send(poll.body(full("")).unwrap()).await.status(), status);
     }

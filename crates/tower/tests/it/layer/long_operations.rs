@@ -20,12 +20,12 @@ fn poll(account: &str, url: &str) -> http::request::Builder {
     Request::get(url).header("X-Account-Id", account)
 }
 
-fn status_url(key: &str) -> String {
+fn poll_url(key: &str) -> String {
     format!("/oncekey/operations/{}", id(key))
 }
 
 fn long_poll(account: &str, key: &str, prefer: &str) -> Request<TestBody> {
-    poll(account, &status_url(key)).header("Prefer", prefer).body(full("")).unwrap()
+    poll(account, &poll_url(key)).header("Prefer", prefer).body(full("")).unwrap()
 }
 
 /// A delayed 404 would reveal that the operation exists.
@@ -38,7 +38,7 @@ async fn only_owning_scope_can_long_poll() {
     assert_eq!(harness.send(long_poll("acc-1", "other", "wait=3")).await.status(), 404);
     assert_eq!(start.elapsed(), Duration::ZERO);
     let response = harness.send(long_poll("acc-1", "k", "wait=3")).await;
-    assert_eq!(response.status(), 200);
+    assert_eq!(response.status(), 202);
     assert_eq!(header_values(&response, "Preference-Applied"), ["wait"]);
     assert_eq!(start.elapsed().as_secs(), 3);
 }
@@ -58,7 +58,7 @@ async fn repeated_request_waits_no_longer_than_the_first_on_any_node() {
         let start = Instant::now();
         let response = node.send(order("k")).await;
         assert_eq!((problem(&response), start.elapsed().as_secs()), (Some("in-progress"), 1));
-        assert_eq!(header_values(&response, "Location"), [status_url("k")]);
+        assert_eq!(header_values(&response, "Location"), [poll_url("k")]);
     }
     assert_eq!((owner.runs(), peer.runs()), (1, 0));
     assert_eq!(owner.take_request_counts(), orders_counts([("accepted", 2)]));
@@ -95,7 +95,7 @@ async fn bodies_and_long_polls_get_a_minute_or_a_longer_response_timeout() {
         harness.send(order("k")).await;
         let (_sender, stalled) = channel_body();
         for (request, status) in
-            [(post("slow").body(stalled).unwrap(), 400), (long_poll("acc-1", "k", "wait=999"), 200)]
+            [(post("slow").body(stalled).unwrap(), 400), (long_poll("acc-1", "k", "wait=999"), 202)]
         {
             let start = Instant::now();
             assert_eq!(harness.send(request).await.status(), status);
@@ -114,7 +114,7 @@ async fn only_a_202_for_a_known_caller_can_be_polled() {
         (long_orders().scope(ScopeSource::Path.into()), false),
         (long_orders().scope(ScopeExtractor::authorization().or(ScopeExtractor::fixed("guest"))), false),
     ] {
-        // The second route has polls, so the endpoints exist in every case.
+        // The second route has polls, so the endpoint exists in every case.
         let routes = vec![route.clone(), route_at("/other").response_timeout(SECOND)];
         let harness = Setup { routes, ..Setup::default() }.start(Upstream::hanging()).await;
         let _first = harness.spawn(order("k"));
@@ -124,7 +124,7 @@ async fn only_a_202_for_a_known_caller_can_be_polled() {
         assert_eq!(response.headers().contains_key("location"), has_polls, "{route:?}");
         let url = format!("/oncekey/operations/{}", header_values(&response, "Oncekey-Operation-Id")[0]);
         let polled = harness.send(poll("acc-1", &url).body(full("")).unwrap()).await;
-        assert_eq!(polled.status(), if has_polls { 200 } else { 404 }, "{route:?}");
+        assert_eq!(polled.status(), if has_polls { 202 } else { 404 }, "{route:?}");
     }
 }
 
@@ -136,7 +136,10 @@ async fn poll_of_a_released_key_asks_to_repeat_the_request() {
     gate.notify_one();
     let response = harness.send(long_poll("acc-1", "k", "wait=30")).await;
     assert_eq!(response.status(), 404);
-    assert!(String::from_utf8_lossy(response.body()).contains("repeat the POST with the same key"));
+    let document: serde_json::Value = serde_json::from_slice(response.body()).unwrap();
+    let detail = document["detail"].as_str().unwrap();
+    assert!(detail.contains("If your credentials are unchanged, repeat the POST with the same key"), "{detail}");
+    assert!(detail.contains("Otherwise the operation may exist"), "{detail}");
     gate.notify_one();
     assert_eq!(harness.send(order("k")).await.status(), 201);
 }
@@ -149,5 +152,37 @@ async fn application_reads_the_state_for_the_owner_only() {
     for (account, expected) in [("acc-1", Some(State::Processing)), ("acc-2", None)] {
         let (head, ()) = poll(account, "/status").body(()).unwrap().into_parts();
         assert_eq!(library.operation_state(&head, id("k")).await.unwrap(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn poll_is_not_cacheable_whatever_the_response_says() {
+    const CACHING: [(&str, &str); 8] = [
+        ("Cache-Control", "public"),
+        ("Cache-Control", "s-maxage=600"),
+        ("CDN-Cache-Control", "max-age=600"),
+        ("Cloudflare-CDN-Cache-Control", "max-age=600"),
+        ("Edge-Control", "cache-maxage=600s"),
+        ("Expires", "Fri, 01 Jan 2100 00:00:00 GMT"),
+        ("Surrogate-Control", "max-age=600"),
+        ("X-Accel-Expires", "600"),
+    ];
+    // A 200 completes the operation, and a 429 fails it.
+    for status in [200, 429] {
+        let upstream = Upstream::new(move |_| async move {
+            let response =
+                CACHING.iter().fold(Response::builder(), |response, (name, value)| response.header(*name, *value));
+            Ok(response.status(status).body(full("")).unwrap())
+        });
+        let harness = Setup::with_route(long_orders()).start(upstream).await;
+        harness.send(order("k")).await;
+        let polled = harness.send(long_poll("acc-1", "k", "wait=1")).await;
+        let repeated = harness.send(order("k")).await;
+        assert_eq!(polled.status(), status);
+        for (name, value) in CACHING {
+            let expected = if name == "Cache-Control" { vec!["private, no-store"] } else { vec![] };
+            assert_eq!(header_values(&polled, name), expected, "{name}");
+            assert!(header_values(&repeated, name).contains(&value), "a repeated POST keeps {name}");
+        }
     }
 }

@@ -288,7 +288,7 @@ async fn request_for_the_location_can_be_polled_by_its_owner() {
         assert_eq!(accepted.status(), 202);
         advance_time(Duration::from_secs(2)).await;
         let poll = |account| {
-            let url = format!("{}/response", header_values(&accepted, "location")[0]);
+            let url = header_values(&accepted, "location")[0];
             harness.send(Request::get(url).header("X-Account-Id", account).body(full("")).unwrap())
         };
         assert_eq!([describe(&poll("acc-1").await), send(&harness, url).await], [expected; 2]);

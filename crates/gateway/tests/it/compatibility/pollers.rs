@@ -1,0 +1,36 @@
+//! Follows a slow payment with azure-core's poller, which knows nothing about oncekey.
+
+use std::process::Command;
+
+use futures_util::future::join_all;
+use oncekey_testkit::{Process, python};
+
+use super::docs::example;
+use crate::gateway::harness::setup;
+
+const POLLER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/azure_poller.py");
+
+#[tokio::test]
+async fn standard_poller_reports_the_result_of_the_payment() {
+    let routes = example("async-operations", "Slow requests and polling", "toml");
+    // These defaults are those of the guide that sets up the gateway.
+    let defaults = "[defaults]\nscope = ['authorization']\nin_progress_status = 503";
+    let (upstream, gateway) = setup(&format!("{routes}{defaults}")).await;
+    let cases = [
+        ("paid", "201", "Succeeded 201"),
+        ("declined", "402", "Failed 402"),
+        ("failed", "429", "Failed 429"),
+        ("released", "401", "Failed 404"),
+        ("unknown", "502", "Failed 504"),
+    ];
+    let payments = cases.iter().map(async |&(key, upstream_status, expected)| {
+        let mut command = Command::new(python().expect("Python"));
+        command.args([POLLER, &format!("http://{}", gateway.address), key, upstream_status]);
+        let poller = Process::start(&mut command).expect("start Python");
+        assert_eq!(poller.stdout().wait_for("GET").await.expect("a poll"), "GET 202", "{key}");
+        upstream.open_gate(key);
+        assert_eq!(poller.stdout().wait_for("result:").await.expect("a result"), format!("result: {expected}"));
+    });
+    join_all(payments).await;
+    assert_eq!(upstream.requests().len(), cases.len());
+}
