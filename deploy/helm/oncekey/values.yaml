@@ -24,6 +24,7 @@ config: {}
 #    - path: /orders
 #      methods: [POST]
 #      key: required
+#    - key: optional # keeps every other path protected
 
 # For each of the next four values, either name an existing Secret and its key, or give the value
 # itself, which the chart then puts in a Secret.

@@ -96,7 +96,7 @@ impl Reader<'_> {
             }
             RouteSection { source: self.locate(&route.span()), overrides }
         });
-        routes.collect()
+        without_redundant_routes(routes.collect())
     }
 
     /// Reads a table whose setting names start with `prefix`, such as `admin.`.
@@ -119,6 +119,21 @@ impl Reader<'_> {
             }
         }
     }
+}
+
+/// Leaves out each `[[route]]` without settings if another route already matches every write (protocol rule K9).
+///
+/// Such a route only asks to keep all other paths protected. Every example in the guides ends with one, and would
+/// otherwise conflict with the file that it is pasted into.
+fn without_redundant_routes(mut routes: Vec<RouteSection>) -> Vec<RouteSection> {
+    let has_settings = |route: &RouteSection| !route.overrides.entries.is_empty();
+    let matches_all = |route: &RouteSection| !route.overrides.contains("path") && !route.overrides.contains("methods");
+    while routes.iter().filter(|route| matches_all(route)).count() > 1
+        && let Some(index) = routes.iter().rposition(|route| !has_settings(route))
+    {
+        routes.remove(index);
+    }
+    routes
 }
 
 fn parse_value(setting: &Setting, spanned: &Spanned<DeValue<'_>>) -> Result<Value, Spanned<String>> {

@@ -3,6 +3,7 @@
 mod all_settings;
 mod combinations;
 mod errors;
+mod guides;
 mod precedence;
 mod profiles;
 mod round_trip;

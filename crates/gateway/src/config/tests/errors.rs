@@ -141,7 +141,7 @@ const CASES: &[(&str, &str)] = &[
         "[[route]]\npath = \"/a\"\n[[route]]\nmethods = [\"POST\"]\npath = \"/a\"",
         "5:8: route: POST /a is protected by two routes",
     ),
-    ("[[route]]\n[[route]]\n", "2:1: route: POST * is protected by two routes"),
+    ("[[route]]\nttl = '1h'\n[[route]]\nttl = '2h'", "3:1: route: POST * is protected by two routes"),
     (
         "operations_path = \"/jobs/\"",
         "1:19: operations_path: `/jobs/` is not a valid path prefix; allowed: a path with a leading `/` and no trailing `/`",
