@@ -64,14 +64,15 @@ impl<D: Database> Once<D> {
         Self { database: Arc::new(pool), settings: Arc::new(settings), sql, shared: Arc::default() }
     }
 
-    /// Creates or upgrades oncekey's schema. It changes nothing if the schema is current, and several processes can
-    /// call it at once. Cancelling it rolls back.
+    /// Creates or upgrades oncekey's schema. Several processes can call it at once. Cancelling it rolls back.
     ///
     /// If only your migrations may change the database, put [`install_sql`](Self::install_sql) in one instead.
     ///
     /// # Errors
     ///
-    /// [`Error::Database`] if the database is unavailable, or refuses the installation.
+    /// [`Error::Database`] if the database is unavailable, or refuses the installation. It refuses even a current
+    /// schema whose owner is another role and no superuser, because that role would gain your privileges. Leave out
+    /// this call then, or, if the owner is your own role, run `ALTER ROLE your_login SET ROLE the_owner`.
     pub async fn install(&self) -> Result<(), Error> {
         let install = async {
             let mut transaction = database::begin(&self.database).await?;

@@ -32,14 +32,18 @@ pub enum SchemaError {
     NotCreatable(String),
     /// Another role, which is no superuser, owns the schema. It would gain the privileges of the installing role.
     #[error(
-        "schema {schema} belongs to the role {owner}, which would gain the privileges of the role that installs into \
-         it; connect as {owner}, or select another schema with `oncekey_schema` in the URL"
+        "schema {schema} belongs to the role {owner}, which would gain the privileges of {login}; leave out the \
+         installation with `auto_migrate = false` if the schema is current, or, if {owner} is your own role, connect \
+         as that role or run `ALTER ROLE {login} SET ROLE {owner}`; otherwise select another schema with \
+         `oncekey_schema` in the URL"
     )]
     Untrusted {
         /// The schema's name.
         schema: String,
-        /// The role's name.
+        /// The role that owns the schema, as an SQL identifier.
         owner: String,
+        /// The role that logged in, as an SQL identifier.
+        login: String,
     },
     /// The installer found another reason not to run. The text gives it.
     #[error("{0}")]

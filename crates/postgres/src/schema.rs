@@ -60,7 +60,7 @@ pub fn migration_sql(options: &PostgresOptions) -> String {
 /// # Errors
 ///
 /// Returns `Misconfigured` with a [`SchemaError`], and changes nothing, if another program uses one
-/// of the table names, a later version has ended support for this one, the schema belongs to a role
+/// of the table names, a later version has ended support for this one, the schema belongs to another role
 /// that is no superuser, or the role cannot create or use the schema.
 pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, StoreError> {
     let server = Server::new(options.clone()).map_err(PgError::into_open_error)?;
@@ -69,8 +69,13 @@ pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, Store
 
 async fn install(session: &Session) -> Result<MigrationReport, PgError> {
     let schema = &session.server().options().schema;
-    if let Some(row) = session.read(&schema.untrusted_owner_query(), &[]).await?.first() {
-        return Err(PgError::Schema(SchemaError::Untrusted { schema: schema.to_string(), owner: row.try_get(0)? }));
+    let owners = schema.untrusted_owner_query();
+    let roles = format!(
+        "SELECT pg_catalog.quote_ident(owner), pg_catalog.quote_ident(session_user) FROM ({owners}) AS owners (owner)"
+    );
+    if let Some(row) = session.read(&roles, &[]).await?.first() {
+        let (owner, login) = (row.try_get(0)?, row.try_get(1)?);
+        return Err(PgError::Schema(SchemaError::Untrusted { schema: schema.to_string(), owner, login }));
     }
     let from = current_version(session).await?;
     if from >= VERSION {

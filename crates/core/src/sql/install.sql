@@ -26,7 +26,9 @@ other := ({UNTRUSTED_OWNER});
 IF other IS NOT NULL THEN
     RAISE object_not_in_prerequisite_state USING MESSAGE = concat(
         'oncekey: the schema {NAME} belongs to the role ', other, ', which would gain the privileges of ',
-        current_user, '; install as that role, or use another schema');
+        current_user, '; leave out the installation if the schema is current, or, if ', other, ' is your own role, '
+        'install as that role or run `ALTER ROLE ', quote_ident(session_user), ' SET ROLE ', quote_ident(other),
+        '` and reconnect; otherwise use another schema');
 END IF;
 
 IF EXISTS (

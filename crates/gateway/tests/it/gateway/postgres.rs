@@ -6,6 +6,7 @@ use tokio::task::JoinSet;
 
 use super::harness::{Gateway, assert_problem, order};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stderr, stdout, stdout_json};
+use crate::exactly_once::Sql;
 use crate::server;
 use crate::server::{blocking, postgres_url, start_postgres, start_redis};
 
@@ -135,6 +136,35 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     assert!(run(&["sweep", "--store", &store]).status.success());
     let sqlite = run(&["migrate", "--store", "sqlite:x.db", "--print-sql"]);
     assert_eq!(sqlite.status.code(), Some(EXIT_USAGE));
+}
+
+/// A password rotation can log in as a second role, which is a member of the one that owns the schema.
+#[tokio::test]
+async fn member_of_the_schemas_owner_is_refused_with_cures_that_work() {
+    let (database, upstream) = (server::database().await, CountingUpstream::start().await);
+    // The hyphen makes the second name one that needs quotes.
+    let (owner, clone) = (format!("{database}_app"), format!("{database}-clone"));
+    let url = |role: &str| POSTGRES_15.url(&database).replace("postgres@", &format!("{role}@"));
+    let admin = Sql::connect(&url("postgres")).await;
+    admin.execute(&format!(r#"CREATE ROLE {owner} LOGIN; CREATE ROLE "{clone}" LOGIN IN ROLE {owner}"#)).await;
+    admin.execute(&format!("CREATE SCHEMA oncekey AUTHORIZATION {owner}")).await;
+    assert!(run(&["migrate", "--store", &url(&owner)]).status.success());
+
+    let store = url(&clone);
+    let set_role = format!(r#"ALTER ROLE "{clone}" SET ROLE {owner}"#);
+    assert_failure(&run(&["migrate", "--store", &store]), EXIT_USAGE, &["auto_migrate = false", &set_role]);
+    // The Rust library and the Python package install with this statement.
+    let statement = oncekey_core::sql::Schema::default().install_statement();
+    let refusal = Sql::connect(&store).await.client.batch_execute(&statement).await.expect_err("refused");
+    let message = refusal.as_db_error().expect("an error from the server").message();
+    assert!(message.contains("leave out the installation") && message.contains(&set_role), "{message}");
+
+    let gateway = Gateway::on_store(&store, &upstream.url(), "auto_migrate = false").await;
+    assert_eq!(gateway.send(&order("k")).await.status, 201);
+
+    admin.execute(&set_role).await;
+    Sql::connect(&store).await.execute(&statement).await;
+    assert!(gateway.start_peer(&upstream.url(), "").await.send(&order("k")).await.is_replay());
 }
 
 #[tokio::test]
