@@ -21,6 +21,8 @@ use crate::sql::{APPLICATION, IS_RUNNING, IS_SAFE_TO_RETRY};
 /// - The settings prevent full scans when table statistics are missing or stale. They last for one
 ///   message, so they cannot leak to a pooler's other clients.
 /// - A claim that is safe to retry counts as live even without a lease, because it will not become unknown.
+/// - The age of a claim in an application's open transaction comes from its advisory lock, as in `oncekey._stats`,
+///   because other sessions cannot see its row.
 /// - `IS TRUE` keeps the planner from using another index for unknown records.
 /// - All namespaces share the expiry index, so only its first 1,000 entries are examined.
 fn statements(session: &Session, counting: Counting) -> String {
@@ -36,7 +38,8 @@ fn statements(session: &Session, counting: Counting) -> String {
     let now = session.server().clock_override().map_or_else(|| "statement_timestamp()".to_owned(), |now| time(now.0));
     let age = |time| format!("(extract(epoch FROM {now} - {time}) * 1000000)::bigint");
     // A namespace contains no quotes. Its dots are escaped, so that `oncekey.` is not taken for the schema.
-    let visible = format!("namespace = E'{}'", session.server().namespace().as_str().replace('.', "\\."));
+    let namespace = format!("E'{}'", session.server().namespace().as_str().replace('.', "\\."));
+    let visible = format!("namespace = {namespace}");
     format!(
         "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
 
@@ -55,6 +58,10 @@ fn statements(session: &Session, counting: Counting) -> String {
              FROM running LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner) WHERE {visible}
          ), unknown AS (
              SELECT FROM oncekey.idempotency_keys WHERE state = 'unknown' AND ({visible}) IS TRUE LIMIT {max_unknown}
+         ), uncommitted AS (
+             SELECT timestamptz '2026-01-01Z' + objid::integer * interval '1 second' AS started_at FROM pg_locks
+             WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || {namespace})::oid AND objsubid = 2
+                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
          )
          SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live) + (SELECT count(*) FROM unknown),
              {oldest_claim}
@@ -64,7 +71,7 @@ fn statements(session: &Session, counting: Counting) -> String {
              SELECT expires_at, namespace FROM oncekey.idempotency_keys WHERE expires_at <= {now} ORDER BY expires_at LIMIT 1000
          )
          SELECT {oldest_expiry} FROM expired WHERE {visible}",
-        oldest_claim = age("min(started_at) FILTER (WHERE is_live)"),
+        oldest_claim = age("least(min(started_at) FILTER (WHERE is_live), (SELECT min(started_at) FROM uncommitted))"),
         oldest_expiry = age("min(expires_at)"),
     )
 }

@@ -4,7 +4,7 @@
 
 import { badge, button, byId, element, update } from "/dashboard/dom.js";
 import { formatCount, formatDuration, formatName, formatNumber, formatPercent } from "/dashboard/format.js";
-import { STUCK_AFTER, showRecords, summaryRow } from "/dashboard/records.js";
+import { STUCK_AFTER, STUCK_MINUTES, showRecords, summaryRow } from "/dashboard/records.js";
 
 const MAX_SWEEP_LAG_SECONDS = 900;
 const MAX_STORE_ERRORS = 5;
@@ -54,12 +54,12 @@ export function renderStatus(status, metrics) {
 export function renderAttention(gateway, records) {
   const alerts = gateway.error
     ? [error(`${hasProxy() ? "This gateway" : "The dashboard server"} is not responding`, `The figures below are out of date. ${gateway.error.message}`)]
-    : [...healthAlerts(gateway, records), ...recordAlerts(records), ...trafficAlerts(gateway)];
+    : [...healthAlerts(gateway, records), ...recordAlerts(gateway, records), ...trafficAlerts(gateway)];
   const bySeverity = ["error", "warning", "info"].flatMap((level) => alerts.filter((alert) => alert.level === level));
   const urgent = alerts.filter(({ level }) => level !== "info").length;
   // The page reports that all is well only after it has seen the records.
   if (urgent === 0) {
-    const detail = "There are no unknown outcomes or stuck operations.";
+    const detail = `There are no unknown outcomes, and no operation has been running for more than ${STUCK_MINUTES} minutes.`;
     bySeverity.unshift(records
       ? { level: "ok", title: "Nothing needs action", detail }
       : { level: "info", title: "Checking the store…", detail: "" });
@@ -106,7 +106,7 @@ function* healthAlerts({ status, metrics }, records) {
   }
 }
 
-function* recordAlerts(records) {
+function* recordAlerts({ metrics }, records) {
   if (!records?.unknown) return;
   const count = (page, noun) => `${page.next ? "At least " : ""}${formatCount(page.records.length, noun)}`;
   const show = (name, filter) => button("Show records", () => showRecords(filter), { id: `show-${name}` });
@@ -114,9 +114,13 @@ function* recordAlerts(records) {
     yield error(count(records.unknown, "unknown outcome"),
       "Check whether each operation took effect, then resolve its record.", show("unknown", { state: "unknown" }));
   }
+  const oldestAge = metrics.recent.store?.processing_oldest_age_seconds;
   if (records.stuck.records.length > 0) {
-    yield warning(count(records.stuck, "stuck operation"), "Running for more than 10 minutes.",
+    yield warning(count(records.stuck, "stuck operation"), `Running for more than ${STUCK_MINUTES} minutes.`,
       show("stuck", { state: "processing", older_than: STUCK_AFTER }));
+  } else if (oldestAge > STUCK_MINUTES * 60) {
+    yield warning(`An operation has been running for ${formatDuration(oldestAge)}`,
+      "A claim in an open transaction has no record to show. The runbook for OncekeyProcessingTooOld has a query that finds it.");
   }
 }
 

@@ -8,7 +8,8 @@ import { formatExpiry, openRecord, stateBadge } from "/dashboard/record.js";
 const PAGE_SIZE = 20;
 const MAX_ATTENTION_RECORDS = 50;
 /** A record that has been processing for longer than this needs attention. */
-export const STUCK_AFTER = "10m";
+export const STUCK_MINUTES = 5;
+export const STUCK_AFTER = `${STUCK_MINUTES}m`;
 
 /** The current search as `{ filter, cursor, failed }`, or null before the first one. */
 let current = null;

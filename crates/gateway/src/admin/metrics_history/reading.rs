@@ -102,6 +102,8 @@ pub(crate) struct StoreGauges {
     pub(crate) bytes: f64,
     /// Time since the oldest unswept record expired.
     pub(crate) sweep_lag_seconds: f64,
+    /// The age of the oldest running operation, even if its claim is in a transaction that has not committed.
+    pub(crate) processing_oldest_age_seconds: f64,
 }
 
 /// The current state of this node.
@@ -166,6 +168,7 @@ impl Reading {
                 "oncekey_waiters" => reading.gauges.waiters = value,
                 "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
+                "oncekey_processing_oldest_age_seconds" => store.processing_oldest_age_seconds = value,
                 "oncekey_records" => {
                     store.records += value;
                     if series.label("state").as_deref() == Some("unknown") {

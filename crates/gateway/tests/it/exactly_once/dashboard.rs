@@ -9,7 +9,7 @@ use oncekey_testkit::{
 use super::application::Example;
 use super::sql_records::{END_LEASES, lease_call};
 use super::{Sql, order};
-use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stdout};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, guide_block, oncekey, run, stdout};
 use crate::gateway::harness::{Gateway, keyed};
 use crate::server::{postgres_url, start_postgres};
 
@@ -46,9 +46,14 @@ impl Dashboard {
 
     /// Checks that the page shows two records, and `body` as the response of `order-1`. Then purges that record.
     async fn purge_in_browser(&self, body: &str, screenshot: &str) {
+        self.run_in_browser("without_gateway.cjs", &[body], screenshot).await;
+    }
+
+    /// Runs a script from `tests/browser` on the page, and asserts that it succeeds.
+    async fn run_in_browser(&self, script: &str, arguments: &[&str], screenshot: &str) {
         let mut browser = node().expect("Node.js is installed");
-        browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/without_gateway.cjs"));
-        browser.arg(format!("http://{}", self.address)).arg(body);
+        browser.arg(format!("{}/tests/browser/{script}", env!("CARGO_MANIFEST_DIR")));
+        browser.arg(format!("http://{}", self.address)).args(arguments);
         browser.arg(format!("{}/screenshots/{screenshot}.png", env!("CARGO_TARGET_TMPDIR")));
         let mut browser = Process::start(&mut browser).expect("start Node.js");
         let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
@@ -120,6 +125,36 @@ async fn shows_and_purges_records_of_the_rust_library() {
         let retry = place(key).await;
         assert_eq!((retry.status.as_u16(), retry.is_replay()), (201, is_replay), "{key}");
     }
+}
+
+#[tokio::test]
+async fn runbook_and_dashboard_find_a_stuck_transaction() {
+    let store = postgres_url().await;
+    let application = Example::Axum.start(&store).await;
+    let (client, request) = (Client::new(application.address), order("/orders", "stuck"));
+    let (operator, blocker) = (Sql::connect(&store).await, Sql::connect(&store).await);
+    let query = guide_block("operations/runbooks.md", "OncekeyProcessingTooOld", "sql");
+    let found = format!("({}) AS found", query.trim_end().trim_end_matches(';'));
+    blocker.execute("BEGIN; LOCK TABLE orders").await;
+    assert_eq!(operator.count(&found).await, 0, "a transaction without a claim is not listed");
+
+    let follow_runbook = async {
+        operator.wait_for_any(&format!("{found} WHERE blocked_by <> '{{}}' AND query ~ 'INSERT INTO orders'")).await;
+        // Copy the claim's lock with a start time that is six minutes earlier, instead of waiting that long.
+        let lock = format!("pg_locks JOIN {found} USING (pid) WHERE objsubid = 2");
+        blocker
+            .execute(&format!("SELECT pg_advisory_xact_lock_shared(classid::int, objid::int - 360) FROM {lock}"))
+            .await;
+        operator.execute(&format!("SELECT pg_terminate_backend(pid) FROM {found} WHERE blocked_by <> '{{}}'")).await;
+    };
+    let (terminated, ()) = tokio::join!(client.call(&request), follow_runbook);
+    assert!(terminated.expect("response").status.is_server_error());
+
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NAMESPACE", "default")]).await;
+    dashboard.run_in_browser("stuck_transaction.cjs", &[], "stuck-transaction").await;
+    blocker.execute("COMMIT").await;
+    assert_eq!(client.call(&request).await.expect("response").status, 201);
+    dashboard.wait_for_metric("oncekey_processing_oldest_age_seconds 0").await;
 }
 
 #[tokio::test]
