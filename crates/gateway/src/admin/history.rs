@@ -48,7 +48,7 @@ fn claim_events(record: &Record) -> Vec<EventView> {
     if is_application && record.transactional && record.lifetimes.run.is_zero() {
         vec![event(times.started, "claimed", "Claimed in the application's own transaction.")]
     } else if *attempts <= 1 {
-        vec![event(times.created, "claimed", format!("Claimed and executed by {claimant}."))]
+        vec![event(times.created, "claimed", format!("Claimed by {claimant}."))]
     } else {
         let detail = format!(
             "Attempt {attempts} by {claimant}. Each earlier attempt failed, or had an unknown outcome that an \

@@ -40,6 +40,14 @@ async fn shows_execution_and_replays() {
 }
 
 #[tokio::test]
+async fn does_not_say_that_an_unknown_operation_was_executed() {
+    let fixture = fixture().await;
+    let history = history(&fixture, fixture.unknown("k-1").await).await;
+    assert_eq!(events(&history), ["claimed", "unknown"]);
+    assert!(history.iter().all(|entry| !entry.detail.contains("executed")), "{history:?}");
+}
+
+#[tokio::test]
 async fn shows_resolution_before_second_attempt() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;

@@ -63,7 +63,7 @@ async fn claim_with_a_lease_is_protected_until_its_deadline() {
 
     succeed(&store, &["sweep"]);
     assert_eq!((is_listed_as("processing"), is_listed_as("unknown")), (true, false));
-    assert!(succeed(&store, &["records", "show", &id]).contains("executed by the application"));
+    assert!(succeed(&store, &["records", "show", &id]).contains("Claimed by the application"));
     for command in [&["records", "purge", &id, "--yes"][..], &["records", "resolve", &id, "--as", "failed"]] {
         assert_eq!(run(&[command, &["--store", &store]].concat()).status.code(), Some(1), "{command:?}");
     }
