@@ -16,7 +16,7 @@ use crate::{Result, book, python, tidy, tools};
 const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
 
 /// The test that the README invites its readers to run. It needs only PostgreSQL and Python.
-const README_TEST: &str = "keys_blocked_by_a_crash";
+const README_TEST: &str = "crash_table";
 
 const TESTS_PER_CORE: usize = 4;
 const MAX_PARALLEL_TESTS: usize = 64;

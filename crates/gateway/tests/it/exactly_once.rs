@@ -3,7 +3,7 @@
 //! See `docs/guides/exactly-once.md` and `docs/reference/sql.md`.
 
 pub(crate) mod application;
-mod blocked_keys;
+mod crash_table;
 mod dashboard;
 mod django_admin;
 mod examples;
