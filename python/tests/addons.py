@@ -24,7 +24,7 @@ def balance(database: Database) -> int:
     return database.execute("SELECT balance FROM wallets")[0][0]
 
 
-@pytest.mark.parametrize("environment", [{}, {"WARM_UP": "0"}], ids=["cold", "warm"])
+@pytest.mark.parametrize("environment", [{}, {"WARM_UP": "0"}, {"WARM_UP": "11"}], ids=["cold", "warm", "late"])
 def test_uwsgi_replaces_its_workers(database: Database, environment: dict[str, str]) -> None:
     command = [f"{sys.prefix}/bin/uwsgi", "--http-socket=fd://{fd}", "--module=django_host:wsgi", "--disable-logging"]
     command += [f"--virtualenv={sys.prefix}", "--master", "--max-requests=50", "--min-worker-lifetime=1"]

@@ -135,11 +135,16 @@ def test_late_request_starts_the_background_work_without_opening_djangos_pool(da
     script = """
 import time, django_host
 from prometheus_client import REGISTRY
+django_host.get_health(seconds_later=10)
 while not REGISTRY.get_sample_value("oncekey_store_up"):
     time.sleep(0.01)
 assert django_host.connection.pool.closed
 """
-    run(script, database, DATABASE=POOL, WARM_UP="10")
+    run(script, database, DATABASE=POOL)
+
+
+def test_warm_up_at_the_end_of_a_slow_import_starts_nothing(database: Database) -> None:
+    run("import django_host" + NOTHING_IS_LEFT, database, WARM_UP="60")
 
 
 def test_forked_child_leaves_pending_writes_to_its_parent(database: Database) -> None:

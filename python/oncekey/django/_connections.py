@@ -5,6 +5,7 @@ import math
 import os
 import threading
 import time
+import traceback
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -33,6 +34,7 @@ from oncekey.django._settings import Configuration, configuration
 _WARM_UP_SECONDS = 10
 
 _loaded_at = math.inf  # When Django last loaded its middleware, by `time.monotonic()`.
+_is_serving = False  # Whether a request has come since then that cannot be a warm-up.
 _creation_lock = threading.Lock()
 
 
@@ -84,12 +86,24 @@ def get_store(*, is_in_test_case: bool) -> Store:
 
 def note_loading() -> None:
     """Begins the time in which a request may be a warm-up."""
-    global _loaded_at
-    _loaded_at = time.monotonic()
+    global _loaded_at, _is_serving
+    _loaded_at, _is_serving = time.monotonic(), False
+
+
+def _may_be_warm_up() -> bool:
+    """Returns whether the current request comes soon after loading, or from a module that is still being imported.
+
+    The time alone would miss the warm-up of a `wsgi.py` that first spends a while loading something else.
+    """
+    global _is_serving
+    if not _is_serving and time.monotonic() - _loaded_at >= _WARM_UP_SECONDS:
+        modules = (frame for frame, _ in traceback.walk_stack(None) if frame.f_code.co_name == "<module>")
+        _is_serving = all(module.f_globals.get("__name__") == "__main__" for module in modules)
+    return not _is_serving
 
 
 def note_request(sender: type) -> None:
-    """Starts the background work at the start of any request, protected or not, that is too late to be a warm-up.
+    """Starts the background work at the start of any request, protected or not, that cannot be a warm-up.
 
     If a test sends the request from inside a transaction, it starts nothing, and marks the open atomic blocks as the
     test's.
@@ -98,7 +112,7 @@ def note_request(sender: type) -> None:
     if is_from_test and connections[configuration().alias].in_atomic_block:
         note_outer_blocks(connections[configuration().alias])
         request_finished.connect(_on_request_finished)
-    elif time.monotonic() - _loaded_at >= _WARM_UP_SECONDS:
+    elif not _may_be_warm_up():
         get_store(is_in_test_case=False)
 
 

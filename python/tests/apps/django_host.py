@@ -107,9 +107,14 @@ urlpatterns = [
     path("transactional/non-atomic", non_atomic_requests(idempotent(transactional=True)(deposit))),
 ]
 
-if "WARM_UP" in os.environ:
+
+def get_health(seconds_later: int) -> None:
     environ = {"PATH_INFO": "/health"}
     setup_testing_defaults(environ)
-    now = time.monotonic() + int(os.environ["WARM_UP"])
+    now = time.monotonic() + seconds_later
     with mock.patch("oncekey.django._connections.time", wraps=time, monotonic=lambda: now):
         wsgi(environ, lambda *_: None).close()
+
+
+if "WARM_UP" in os.environ:
+    get_health(int(os.environ["WARM_UP"]))
