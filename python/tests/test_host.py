@@ -143,8 +143,9 @@ assert django_host.connection.pool.closed
     run(script, database, DATABASE=POOL)
 
 
-def test_warm_up_at_the_end_of_a_slow_import_starts_nothing(database: Database) -> None:
-    run("import django_host" + NOTHING_IS_LEFT, database, WARM_UP="60")
+@pytest.mark.parametrize("variables", [{}, {"IN_THREAD": "1"}], ids=["direct", "thread"])
+def test_warm_up_at_the_end_of_a_slow_import_starts_nothing(database: Database, variables: dict[str, str]) -> None:
+    run("import django_host" + NOTHING_IS_LEFT, database, APPS, WARM_UP="60", **variables)
 
 
 def test_forked_child_leaves_pending_writes_to_its_parent(database: Database) -> None:

@@ -3,6 +3,7 @@
 import atexit
 import math
 import os
+import sys
 import threading
 import time
 import traceback
@@ -91,13 +92,14 @@ def note_loading() -> None:
 
 
 def _may_be_warm_up() -> bool:
-    """Returns whether the current request comes soon after loading, or from a module that is still being imported.
+    """Returns whether the current request comes soon after loading, or while any thread is importing a module.
 
     The time alone would miss the warm-up of a `wsgi.py` that first spends a while loading something else.
     """
     global _is_serving
     if not _is_serving and time.monotonic() - _loaded_at >= _WARM_UP_SECONDS:
-        modules = (frame for frame, _ in traceback.walk_stack(None) if frame.f_code.co_name == "<module>")
+        stacks = map(traceback.walk_stack, sys._current_frames().values())  # noqa: SLF001, because it is documented
+        modules = (frame for stack in stacks for frame, _ in stack if frame.f_code.co_name == "<module>")
         _is_serving = all(module.f_globals.get("__name__") == "__main__" for module in modules)
     return not _is_serving
 

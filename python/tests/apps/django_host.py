@@ -19,7 +19,7 @@ from django.db import DatabaseError, connection, connections, models
 from django.db.backends.signals import connection_created
 from django.db.transaction import non_atomic_requests
 from django.http import JsonResponse
-from django.urls import path
+from django.urls import path, resolve
 from psycopg.conninfo import conninfo_to_dict
 
 from oncekey.django import idempotent
@@ -117,4 +117,10 @@ def get_health(seconds_later: int) -> None:
 
 
 if "WARM_UP" in os.environ:
-    get_health(int(os.environ["WARM_UP"]))
+    warm_up = threading.Thread(target=get_health, args=[int(os.environ["WARM_UP"])])
+    if "IN_THREAD" in os.environ:
+        resolve("/health")  # Load the URLs here. The thread would wait forever to import this module.
+        warm_up.start()
+        warm_up.join()
+    else:
+        warm_up.run()
