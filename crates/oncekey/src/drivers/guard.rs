@@ -3,6 +3,7 @@
 use tokio::runtime::Handle;
 
 /// A connection that returns to its pool when it is dropped.
+#[allow(unreachable_pub, reason = "it bounds a public type if a feature for deadpool-postgres is on")]
 pub trait Pooled: Send + 'static {
     /// Runs `ROLLBACK` after any statement that is still running. Returns whether the connection can be used again.
     fn roll_back(&mut self) -> impl Future<Output = bool> + Send;
