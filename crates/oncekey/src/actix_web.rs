@@ -67,8 +67,8 @@ impl<T> Idempotent<T> {
     /// Write the closure as `async |tx, payload| { … }`, and name its error type. It runs in the caller's task, at most
     /// once for each call. [The crate's documentation](crate#what-commits) says which results commit.
     ///
-    /// Nothing commits before the closure has returned, even if it commits a nested transaction. So a job that it spawns
-    /// may not find its rows:
+    /// Nothing commits before the closure has returned, even if it commits a nested transaction. So a job that it
+    /// spawns may not find its rows:
     ///
     /// ```text
     /// request.run(&once, user.id, async |tx, order| {
@@ -97,8 +97,8 @@ impl<T> Idempotent<T> {
         }
     }
 
-    /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use it
-    /// for work that must follow the commit, such as charging a card.
+    /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use
+    /// it for work that must follow the commit, such as charging a card.
     ///
     #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
     #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
@@ -121,8 +121,8 @@ impl<T> Idempotent<T> {
     /// # let _ = web::post().to(pay);
     /// ```
     ///
-    /// - `first` is like the closure of [`run`](Self::run), but returns a value, which commits as JSON with its writes. A
-    ///   retry skips `first`, and gets the same value.
+    /// - `first` is like the closure of [`run`](Self::run), but returns a value, which commits as JSON with its writes.
+    ///   A retry skips `first`, and gets the same value.
     /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
     ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
     ///   responses are final.

@@ -285,7 +285,8 @@ impl<'a, D: Database> Attempt<'a, D> {
         let result = operation.replace_value(nonce, &reply.to_record(policy)).await;
         self.overhead += started.elapsed();
 
-        // Deliver a response that could not be recorded. Its work is done, and an error would hide that from the client.
+        // Deliver a response that could not be recorded. Its work is done, and an error would hide that from the
+        // client.
         let (route, operation) = (&self.request.route, operation.identity.id());
         match result {
             Ok(Replacement::Recorded) => {}

@@ -45,12 +45,13 @@ impl<D: Database> Once<D> {
     /// }
     /// ```
     ///
-    /// - `scope` is the kind of work, or the account that owns the key. These keys never collide with those of requests.
+    /// - `scope` is the kind of work, or the account that owns the key. These keys never collide with those of
+    ///   requests.
     /// - `key` identifies the message, and can be any text that is not empty. It is kept for [`ttl`](Self::ttl), which
     ///   must outlast the last redelivery.
     /// - `payload` is what a duplicate must repeat, as JSON. Pass the message's text or bytes as they arrived. A parsed
-    ///   struct would change when a release adds a field, and a redelivery would then get [`Error::KeyReused`]. Only the
-    ///   payload's hash is stored. What the closure captures is not compared.
+    ///   struct would change when a release adds a field, and a redelivery would then get [`Error::KeyReused`]. Only
+    ///   the payload's hash is stored. What the closure captures is not compared.
     /// - The result is stored as JSON, and every call gets a copy that was read from that JSON.
     ///
     /// # Errors

@@ -8,8 +8,8 @@ use tokio::runtime::Handle;
 
 /// A pool of PostgreSQL connections, in which oncekey can run a transaction.
 ///
-/// The crate's [features](crate#features) implement it for sqlx, SeaORM, diesel-async and deadpool-postgres. For another
-/// driver, implement it on a wrapper around your pool.
+/// The crate's [features](crate#features) implement it for sqlx, SeaORM, diesel-async and deadpool-postgres. For
+/// another driver, implement it on a wrapper around your pool.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a pool that oncekey knows",
     note = "enable oncekey's feature for your driver's version: `sqlx-0_8`, `sqlx-0_9`, `sea-orm-1`, `sea-orm-2`, \

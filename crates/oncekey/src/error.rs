@@ -141,7 +141,8 @@ impl Error {
         Self::Usage { kind, source: Some(source.into()) }
     }
 
-    /// Returns the message followed by those of its causes, for the log. Many loggers print only an error's own message.
+    /// Returns the message followed by those of its causes, for the log. Many loggers print only an error's own
+    /// message.
     pub(crate) fn with_causes(&self) -> String {
         let chain = std::iter::successors(Some(self as &dyn std::error::Error), |error| error.source());
         chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")

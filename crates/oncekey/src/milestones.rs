@@ -32,8 +32,8 @@ impl Milestones {
     }
 }
 
-/// Returns the set's entry for a milestone. Unusual methods share one entry, because clients can invent methods, and the
-/// set could otherwise grow without limit.
+/// Returns the set's entry for a milestone. Unusual methods share one entry, because clients can invent methods, and
+/// the set could otherwise grow without limit.
 fn entry(route: &Arc<str>, method: &Method, milestone: Milestone) -> Entry {
     let is_usual = matches!(*method, Method::POST | Method::PUT | Method::PATCH | Method::DELETE);
     (Arc::clone(route), is_usual.then(|| method.clone()), milestone)

@@ -76,8 +76,8 @@ impl<D: Database> Once<D> {
     pub async fn install(&self) -> Result<(), Error> {
         let install = async {
             let mut transaction = database::begin(&self.database).await?;
-            // Override the connection's isolation level. At a stricter one, the statement would not see what a concurrent
-            // installation has just committed.
+            // Override the connection's isolation level. At a stricter one, the statement would not see what a
+            // concurrent installation has just committed.
             D::query(&mut transaction, READ_COMMITTED, &[]).await?;
             D::query(&mut transaction, &self.install_sql(), &[]).await?;
             D::commit(transaction).await

@@ -87,8 +87,8 @@ impl<'a, D: Database> Operation<'a, D> {
                     self.outcome = "failed";
                     return Ok(ClaimOutcome::Value(value));
                 }
-                // Hash the request again with the record's recipe. Otherwise a change of the settings would make a retry
-                // look like a different request (protocol rule F9).
+                // Hash the request again with the record's recipe. Otherwise a change of the settings would make a
+                // retry look like a different request (protocol rule F9).
                 Found::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
                     fingerprint = Fingerprint::compute(request, &recipe);
                 }

@@ -41,7 +41,8 @@ pub(crate) async fn transactional(State(pool): State<PgPool>, request: OrderRequ
     Ok(reply.into_response())
 }
 
-/// Commits the key with the order's ID, and records the response afterwards. Until then, a retry continues with that ID.
+/// Commits the key with the order's ID, and records the response afterwards. Until then, a retry continues with that
+/// ID.
 pub(crate) async fn two_steps(State(pool): State<PgPool>, request: OrderRequest) -> Result<Response, Error> {
     const SAVE: &str = "UPDATE handwritten_keys SET order_id = $3 WHERE account_id = $1 AND key = $2";
     const LOAD: &str = "SELECT order_id FROM handwritten_keys WHERE account_id = $1 AND key = $2";
