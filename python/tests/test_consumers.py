@@ -72,11 +72,13 @@ class Worker:
 
 
 @contextmanager
-def start_worker(database: Database, directory: Path, *, without: str | None = None) -> Iterator[Worker]:
-    """`without` names an option of the task that is left out."""
+def start_worker(
+    database: Database, directory: Path, *, without: str | None = None, extra_code: str = ""
+) -> Iterator[Worker]:
+    """`without` names an option of the task that is left out. `extra_code` is added to the end of `tasks.py`."""
     (sample,) = samples(CONSUMERS, "A queue consumer")
     lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}=")]
-    (directory / "tasks.py").write_text("\n".join(lines))
+    (directory / "tasks.py").write_text("\n".join([*lines, extra_code]))
     (directory / "settings.py").write_text(CELERY_SETTINGS)
     database.execute("CREATE TABLE invoices (id serial PRIMARY KEY, order_id int NOT NULL, cents int NOT NULL)")
     # The queue is in another database, whose connections no test cuts.
@@ -114,6 +116,21 @@ def worker(database: Database, tmp_path: Path) -> Iterator[Worker]:
 def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
     results = [worker.result(worker.bill(order_id)) for order_id in (7, 7, 8)]
     assert (results, worker.invoices()) == ([1, 1, 2], [(1, 7), (2, 8)])
+
+
+def test_children_do_not_share_the_installers_connection(database: Database, tmp_path: Path) -> None:
+    unprotected_task = """
+oncekey.install_schema(engine)
+celery.conf.worker_max_tasks_per_child = 1
+
+@celery.task
+def backend_pid():
+    with engine.connect() as db:
+        return db.scalar(text("SELECT pg_backend_pid()"))
+"""
+    with start_worker(database, tmp_path, extra_code=unprotected_task) as worker:
+        first, second = (worker.result(worker.client.send_task("tasks.backend_pid").id) for _ in range(2))
+    assert first != second
 
 
 @pytest.mark.parametrize("fault", ["kill_child", "cut_connection"])
