@@ -119,16 +119,17 @@ def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
 
 
 def test_children_do_not_share_the_installers_connection(database: Database, tmp_path: Path) -> None:
-    unprotected_task = """
+    """Runs an unprotected task in two forked children. An inherited connection would give both the same backend."""
+    code = """
 oncekey.install_schema(engine)
-celery.conf.worker_max_tasks_per_child = 1
+celery.conf.worker_max_tasks_per_child = 1  # Fork a new child for each task.
 
 @celery.task
 def backend_pid():
     with engine.connect() as db:
         return db.scalar(text("SELECT pg_backend_pid()"))
 """
-    with start_worker(database, tmp_path, extra_code=unprotected_task) as worker:
+    with start_worker(database, tmp_path, extra_code=code) as worker:
         first, second = (worker.result(worker.client.send_task("tasks.backend_pid").id) for _ in range(2))
     assert first != second
 
