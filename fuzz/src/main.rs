@@ -7,6 +7,7 @@
 #![allow(unexpected_cfgs, reason = "`cargo xtask fuzz` sets `fuzzing`")]
 #![cfg_attr(fuzzing, no_main)]
 
+mod coding;
 mod form;
 mod json;
 mod key;
@@ -21,7 +22,8 @@ use record::stand_ins::error;
 type Target = fn(&[u8]);
 
 /// Each target has a directory of the same name in `corpus`.
-const TARGETS: [(&str, Target); 6] = [
+const TARGETS: [(&str, Target); 7] = [
+    ("coding", coding::check),
     ("form", form::check),
     ("json", json::check),
     ("key", key::check),

@@ -1,7 +1,7 @@
 //! `cargo xtask fuzz`: builds the targets in `fuzz/` with libFuzzer and runs them.
 //!
 //! This works on stable Rust, because it uses coverage instrumentation but no sanitizer. The workspace
-//! forbids unsafe code, so a bug shows up as a panic.
+//! forbids unsafe code, so a bug in it shows up as a panic. A memory error in a dependency can go unnoticed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
