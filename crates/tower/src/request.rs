@@ -35,13 +35,24 @@ pub(crate) fn request_parts<'a>(head: &'a request::Parts, body: &'a Body<'a>) ->
     RequestParts { method: &head.method, path: uri.path(), query: uri.query(), headers: &head.headers, body }
 }
 
+/// Decodes a body. Fails if it exceeds the route's `max_request_size`, as sent or decoded.
+fn decode_body<'a>(head: &request::Parts, body: &'a [u8], route: &Route) -> Result<Body<'a>, Problem> {
+    let max = route.max_request_size;
+    if body.len() as u64 > max {
+        return Err(Problem::body_too_large(max));
+    }
+    Body::decode(&head.headers, body, max).map_err(|_| Problem::decoded_too_large(max))
+}
+
 impl BufferedRequest {
+    pub(crate) fn decode(&self, route: &Route) -> Result<Body<'_>, Problem> {
+        decode_body(&self.head, &self.body.bytes, route)
+    }
+
     /// Computes the fingerprint of the decoded body. The decoded copy is discarded, because the
     /// upstream receives the body as sent.
     pub(crate) fn fingerprint(&self, route: &Route, recipe: &Recipe) -> Result<Fingerprint, Problem> {
-        let max = route.max_request_size;
-        let body =
-            Body::decode(&self.head.headers, &self.body.bytes, max).map_err(|_| Problem::decoded_too_large(max))?;
+        let body = self.decode(route)?;
         Ok(Fingerprint::compute(&request_parts(&self.head, &body), recipe))
     }
 

@@ -11,7 +11,7 @@ use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Identity, Key, KeyFormat, KeySource, Namespace, Scope, normalize_path};
 
 use crate::request::uri::{find_route, original_uri};
-use crate::request::{jsonrpc, request_parts, webhook};
+use crate::request::{decode_body, jsonrpc, request_parts, webhook};
 use crate::response::SentKey;
 use crate::route::Route;
 use crate::route::table::Routes;
@@ -37,25 +37,23 @@ pub(crate) fn needs_body(route: &Route) -> bool {
 /// Reads the key of a complete request.
 pub(crate) fn read_body_key(
     head: &request::Parts,
-    body: &[u8],
+    body: &Body<'_>,
     route: &Route,
 ) -> Result<Option<(Key, SentKey)>, Problem> {
-    let max = route.max_request_size;
-    if body.len() as u64 > max {
-        return Err(Problem::body_too_large(max));
-    }
-    let body = Body::decode(&head.headers, body, max).map_err(|_| Problem::decoded_too_large(max))?;
-    let key = read_key(head, &body, route)?;
-    let request = request_parts(head, &body);
+    let request = request_parts(head, body);
+    let key = read_key(head, body, route);
     if route.is_jsonrpc() {
-        jsonrpc::reject_keyed_batch(&request, route, key.is_some())?;
+        // Count a key that cannot be read as a key. It may be in a body that cannot be decoded.
+        let has_key = key.as_ref().map_or_else(|problem| problem.code == Code::KeyInvalid, Option::is_some);
+        jsonrpc::check_request(&request, route, has_key)?;
     }
+    let key = key?;
     // The override could lead to another handler. A 2xx from there would mark the event as handled
     // without a signature check, and the real delivery would be dropped.
     if route.is_webhook() && key.is_some() && webhook::may_override_method(&request) {
         return Err(Problem::with_detail(
             Code::RequestInvalid,
-            "Send a well-formed webhook without a method override.",
+            "Send a well-formed webhook without a method override. To compress it, use one gzip or deflate stream.",
         ));
     }
     Ok(key)
@@ -147,7 +145,11 @@ impl Routes {
     pub fn inspect(&self, head: &request::Parts, body: &[u8], namespace: &Namespace) -> Inspection<'_> {
         let Some(index) = find_route(self, head) else { return Inspection::Unprotected };
         let route = self.get(index);
-        let key = if needs_body(route) { read_body_key(head, body, route) } else { read_head_key(head, route) };
+        let key = if needs_body(route) {
+            decode_body(head, body, route).and_then(|body| read_body_key(head, &body, route))
+        } else {
+            read_head_key(head, route)
+        };
         let (key, sent) = match key {
             Ok(Some(key)) => key,
             Ok(None) => return Inspection::NoKey(route),

@@ -161,7 +161,7 @@ pub(crate) fn follows(request: &BufferedRequest, route: &Route, redirects: &[Rec
         return false;
     }
 
-    let Ok(body) = Body::decode(&request.head.headers, &request.body.bytes, route.max_request_size) else {
+    let Ok(body) = request.decode(route) else {
         return false;
     };
     let parts = request_parts(&request.head, &body);

@@ -121,10 +121,11 @@ impl KeyedExchange {
             (found, self.request_id) = self
                 .route
                 .parse(&request, |request, route| {
-                    let request_id = route.is_jsonrpc().then(|| jsonrpc::request_id(request, route)).flatten();
-                    (read_body_key(&request.head, &request.body.bytes, route), request_id)
+                    let body = request.decode(route)?;
+                    let request_id = route.is_jsonrpc().then(|| jsonrpc::request_id(&body)).flatten();
+                    Ok::<_, Problem>((read_body_key(&request.head, &body, route), request_id))
                 })
-                .await;
+                .await?;
             key = found?.map(|key| self.echo(key));
         }
         let Some(key) = key else { return Ok((request, None)) };

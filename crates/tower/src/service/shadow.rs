@@ -27,6 +27,7 @@ use crate::request::auth::Rejection;
 use crate::request::key::{extract_scope, has_body_key, read_body_key, read_head_key};
 use crate::request::uri::original_uri;
 use crate::response::grpc;
+use crate::route::Route;
 use crate::service::{InnerService, MatchedRoute, pass_through};
 use crate::telemetry::metrics::ShadowOutcome;
 
@@ -153,9 +154,11 @@ impl RequestCopy {
         let Self { route, key, scope, head, buffer, permit, .. } = self;
         let request =
             BufferedRequest { head, body: BufferedBody { bytes: buffer.into_bytes(), permit }, decode_permit };
+        let read_key =
+            |request: &BufferedRequest, route: &Route| read_body_key(&request.head, &request.decode(route)?, route);
         let key = match key {
             Some(key) => key,
-            None => read_body_key(&request.head, &request.body.bytes, &route)?.ok_or(Skipped::NoKey)?.0,
+            None => route.parse(&request, read_key).await?.ok_or(Skipped::NoKey)?.0,
         };
         let id = Identity::new(route.layer.namespace.clone(), scope?, key).id();
         let fingerprint = route.parse(&request, |request, route| request.fingerprint(route, &route.recipe)).await;

@@ -108,6 +108,35 @@ async fn batch_passes_through_unless_it_has_a_key() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn long_id_is_refused_with_a_key_and_never_echoed() {
+    let harness = start(200, JSON, r#"{"id":1}"#).await;
+    // The limit includes the quotes.
+    let (longest, too_long) = ("x".repeat(1022), "x".repeat(1023));
+    for key in [json!("k"), json!(["not a key"])] {
+        let response = harness.send(send_json(&json!({"id": too_long, "params": {"key": key}}))).await;
+        assert_eq!((response.status().as_u16(), problem(&response), harness.runs()), (400, Some("request-invalid"), 0));
+        assert_eq!(parse(&response)["id"], Value::Null);
+    }
+    harness.send(call(1, 5)).await;
+    assert_eq!(parse(&harness.send(call(&*longest, 5)).await)["id"], longest);
+
+    let without_key = harness.send(send_json(&json!({"id": too_long, "method": "list"}))).await;
+    assert_eq!((problem(&without_key), harness.runs()), (None, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn keyed_call_must_be_decodable() {
+    for route in [route(), orders().profile(Profile::JsonRpc)] {
+        let harness = Setup::with_route(route).start(Upstream::counting()).await;
+        for coding in ["br", "zstd", "gzip", "gzip, gzip"] {
+            let response = harness.send(post("k").header("Content-Encoding", coding).body(full("{}")).unwrap()).await;
+            assert_eq!((response.status().as_u16(), problem(&response)), (400, Some("request-invalid")), "{coding}");
+        }
+        assert_eq!(harness.runs(), 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_cancellations_of_keyed_calls_are_voided() {
     let harness = start(200, JSON, "{}").await;
     let send_in = |session: &str, mut request: Request<TestBody>| {
