@@ -10,6 +10,10 @@
 //! - A function that a client calls runs with its owner's privileges, so its search path has no schema that another
 //!   role can write to. It disables sequential scans, because a plan that was cached while the table was small would
 //!   scan it forever. Its helpers run with their caller's privileges and settings, so granting them gives nothing away.
+//! - The type of a variable names its schema, as in `pg_catalog.text`, unless it is a keyword such as `integer`.
+//!   PL/pgSQL resolves these types once for each connection, and a caller can make it do so in the caller's own search
+//!   path. A temporary domain named `text` would then have its `CHECK` run with the owner's privileges.
+//! - A trigger function first checks its table, because a caller can attach it to any other.
 //! - Calls between functions have the exact argument types, so that no overload could be a better match.
 //! - PL/pgSQL prepares each operator and each call again in every transaction, which costs more than evaluating them.
 //!   `_claim_new` and `_complete_raw` serve a first request with as few as possible.

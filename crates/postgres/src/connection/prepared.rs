@@ -28,21 +28,25 @@ const MAX_INVALIDATIONS: u32 = 5;
 const SETTINGS: &str = "SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off; \
                         SET enable_material = off; SET plan_cache_mode = force_generic_plan; SET jit = off";
 
+/// Searches only the system catalog. A role that can create functions in `public` could otherwise overload one that our
+/// statements call, such as `unnest`, and its code would run with this connection's privileges.
+const SEARCH_PATH: &str = "SET search_path = pg_catalog, pg_temp";
+
 /// Disables JIT for infrequent statements. On large tables their cost is overestimated, so the
 /// server would spend longer compiling them than running them.
 pub(crate) async fn disable_jit(client: &Client) -> Result<(), tokio_postgres::Error> {
     configure_session(client, "SET jit = off").await.map(drop)
 }
 
-/// Applies session settings. Behind a pooler, changes nothing and returns `false`.
+/// Applies [`SEARCH_PATH`] and other session settings. Behind a pooler, changes nothing and returns `false`.
 async fn configure_session(client: &Client, settings: &str) -> Result<bool, tokio_postgres::Error> {
     // A pooler announces a made-up process ID at startup, which differs from the real backend's.
     let Some(startup_pid) = direct::backend_pid(client).await else { return Ok(false) };
-    let rows = client.query_typed("SELECT pg_backend_pid()", &[]).await?;
+    let rows = client.query_typed("SELECT pg_catalog.pg_backend_pid()", &[]).await?;
     if rows.first().and_then(|row| row.try_get::<_, i32>(0).ok()) != Some(startup_pid) {
         return Ok(false);
     }
-    client.batch_execute(settings).await?;
+    client.batch_execute(&format!("{SEARCH_PATH}; {settings}")).await?;
     Ok(true)
 }
 

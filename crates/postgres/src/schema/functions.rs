@@ -3,6 +3,9 @@
 //! Applications call them to claim keys and record responses in their own transactions. They run with
 //! their owner's privileges (`SECURITY DEFINER`), so they need a fixed `search_path`.
 
+use std::collections::BTreeMap;
+
+use oncekey_core::sql::Schema;
 use oncekey_store::StoreError;
 use tokio_postgres::types::Type;
 
@@ -10,43 +13,20 @@ use crate::PostgresOptions;
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 
-/// The functions that applications and our own libraries call.
-const FUNCTIONS: [&str; 21] = [
-    "claim",
-    "_claim_new",
-    "_lookup",
-    "_resume",
-    "_abandon",
-    "complete",
-    "complete_text",
-    "_complete_raw",
-    "_complete_any_attempt",
-    "_bind_step",
-    "finish",
-    "release",
-    "confirm",
-    "sweep",
-    "list_unknown",
-    "resolve",
-    "_report_unknown",
-    "_recipe",
-    "_stats",
-    "_schema_version",
-    "_oldest_supported_version",
-];
-
-/// Selects each function in `$1`, what is wrong with it or NULL, and whether every role can call it.
+/// Selects each function in `$1`, what is wrong with it or NULL, and whether every role can call it. `$2` says which of
+/// them must be `SECURITY DEFINER`.
 const INSPECT: &str = "\
     SELECT 'oncekey.' || name, CASE \
             WHEN p.oid IS NULL THEN 'is missing' \
+            WHEN NOT is_definer THEN CASE WHEN prosecdef THEN 'must not be SECURITY DEFINER' END \
             WHEN NOT prosecdef THEN 'is not SECURITY DEFINER' \
             WHEN 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE THEN 'has a changed search_path' \
             WHEN EXISTS (SELECT FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
                 WHERE NOT has_table_privilege(proowner, t.oid, wanted)) THEN 'has an owner who cannot write idempotency_keys' \
         END, coalesce(has_function_privilege('public', p.oid, 'EXECUTE'), false) \
-    FROM pg_class AS t CROSS JOIN unnest($1) WITH ORDINALITY AS functions (name, ordinal) \
+    FROM pg_class AS t CROSS JOIN unnest($1, $2) AS functions (name, is_definer) \
         LEFT JOIN pg_proc AS p ON pronamespace = t.relnamespace AND proname = name \
-    WHERE t.oid = 'oncekey.idempotency_keys'::regclass ORDER BY ordinal";
+    WHERE t.oid = 'oncekey.idempotency_keys'::regclass ORDER BY name COLLATE \"C\"";
 
 /// The result of [`inspect_functions`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,8 +48,10 @@ pub async fn inspect_functions(options: &PostgresOptions) -> Result<FunctionStat
 
 async fn inspect(options: &PostgresOptions) -> Result<FunctionStatus, PgError> {
     let session = Session::for_scans(&Server::new(options.clone())?);
+    let installation = Schema::default().install_statement();
+    let (names, is_definer): (Vec<_>, Vec<_>) = created_functions(&installation).into_iter().unzip();
     let mut public = Vec::new();
-    for row in session.read(INSPECT, &[(&&FUNCTIONS[..], Type::TEXT_ARRAY)]).await? {
+    for row in session.read(INSPECT, &[(&names, Type::TEXT_ARRAY), (&is_definer, Type::BOOL_ARRAY)]).await? {
         let name: String = row.try_get(0)?;
         if let Some(fault) = row.try_get::<_, Option<&str>>(1)? {
             return Ok(FunctionStatus::Broken(format!("the function {name} {fault}")));
@@ -79,4 +61,16 @@ async fn inspect(options: &PostgresOptions) -> Result<FunctionStatus, PgError> {
         }
     }
     Ok(if public.is_empty() { FunctionStatus::Installed } else { FunctionStatus::Public(public) })
+}
+
+/// Returns the name of each function that the installation creates, and whether its last definition is `SECURITY
+/// DEFINER`. A handwritten list could leave out a new function.
+fn created_functions(installation: &str) -> BTreeMap<&str, bool> {
+    let definitions = installation.split("CREATE ").filter_map(|statement| {
+        let definition = statement.trim_start_matches("OR REPLACE ").strip_prefix("FUNCTION oncekey.")?;
+        let (name, rest) = definition.split_once('(')?;
+        let (attributes, _body) = rest.split_once("$$")?;
+        Some((name, attributes.contains("SECURITY DEFINER")))
+    });
+    definitions.collect()
 }

@@ -276,18 +276,46 @@ async fn inspection_finds_changed_functions() {
     // Each change affects a function that is inspected before those of the earlier changes.
     for (change, expected) in [
         ("", FunctionStatus::Installed),
-        ("GRANT EXECUTE ON FUNCTION oncekey.sweep TO PUBLIC", FunctionStatus::Public(vec!["oncekey.sweep".to_owned()])),
-        ("DROP FUNCTION oncekey._stats", broken("_stats is missing")),
         ("ALTER FUNCTION oncekey.release SECURITY INVOKER", broken("release is not SECURITY DEFINER")),
         ("ALTER FUNCTION oncekey.complete_text RESET ALL", broken("complete_text has a changed search_path")),
         (
             &format!("ALTER FUNCTION oncekey.claim OWNER TO {database}_app"),
             broken("claim has an owner who cannot write idempotency_keys"),
         ),
+        ("ALTER FUNCTION oncekey._cause SECURITY DEFINER", broken("_cause must not be SECURITY DEFINER")),
     ] {
         db.execute(change).await;
         assert_eq!(inspect_functions(&options).await.expect("inspected"), expected, "{change}");
     }
+}
+
+#[tokio::test]
+async fn inspection_covers_every_function() {
+    let database = migrated(&POSTGRES_15).await;
+    let (db, options) = (SqlClient::connect(&database).await, options(&POSTGRES_15.url(&database)));
+    let select = "SELECT array_agg('oncekey.' || proname ORDER BY proname) \
+        FROM pg_proc WHERE pronamespace = 'oncekey'::regnamespace";
+    let names: Vec<String> = db.client.query_one(select, &[]).await.expect(select).get(0);
+
+    db.execute("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO PUBLIC").await;
+    assert_eq!(inspect_functions(&options).await.expect("inspected"), FunctionStatus::Public(names.clone()));
+    // Drop them from the last to the first, because the inspection reports only the first fault.
+    for name in names.iter().rev() {
+        db.execute(&format!("DROP FUNCTION {name} CASCADE")).await;
+        let expected = FunctionStatus::Broken(format!("the function {name} is missing"));
+        assert_eq!(inspect_functions(&options).await.expect("inspected"), expected);
+    }
+}
+
+/// An overload for `text[]` is a better match than the catalog's function for any array.
+#[tokio::test]
+async fn store_calls_no_function_in_the_public_schema() {
+    let database = migrated(&POSTGRES_15).await;
+    let (db, url) = (SqlClient::connect(&database).await, POSTGRES_15.url(&database));
+    db.execute("CREATE FUNCTION unnest(text[]) RETURNS SETOF text LANGUAGE plpgsql AS 'BEGIN RAISE ''hijacked''; END'")
+        .await;
+    assert_eq!(inspect_functions(&options(&url)).await.expect("inspected"), FunctionStatus::Installed);
+    open_with_server_clock(&url).await.grant("key").await;
 }
 
 #[tokio::test]

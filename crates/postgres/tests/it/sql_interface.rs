@@ -5,6 +5,7 @@
 mod arguments;
 mod claims;
 mod commits;
+mod escalation;
 mod leases;
 mod operations;
 mod resumable;

@@ -1,0 +1,157 @@
+//! A role with only the documented grants tries to run its own code as the schema's owner (protocol rule Q1).
+//!
+//! The tests read the functions from the catalog, so they cover those that are added later. As a control, each test
+//! then adds an unsafe function, and must catch it.
+
+use super::Shop;
+use crate::fixture::{SqlClient, Target};
+
+const SERVERS: [Target; 2] = [Target::Postgres15, Target::Postgres18];
+
+const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'oncekey'::regnamespace";
+const IS_PLPGSQL: &str = "prolang = (SELECT oid FROM pg_language WHERE lanname = 'plpgsql')";
+const TYPES: &str = "pg_type WHERE typnamespace = 'pg_catalog'::regnamespace AND NOT typname ^@ '_'";
+
+const DEFINER: &str = "LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp";
+
+/// Creates the attacker's code. It counts its calls by another role in a sequence, which no rollback resets.
+const SPY: &str = "
+    CREATE TEMP SEQUENCE escalations;
+    CREATE FUNCTION pg_temp.spy() RETURNS boolean LANGUAGE sql AS $$
+        SELECT CASE WHEN current_user = session_user THEN true ELSE nextval('pg_temp.escalations') > 0 END
+    $$";
+
+/// A connection of a new role, which has only the documented grants.
+struct Attacker(SqlClient);
+
+impl Attacker {
+    async fn log_in(shop: &Shop, name: &str) -> Self {
+        let role = format!("{}_{name}", shop.database.name);
+        let grants = format!(
+            "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA oncekey TO {role};
+             GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}; GRANT INSERT ON orders TO {role}"
+        );
+        shop.connect().await.execute(&grants).await;
+        let db = SqlClient::connect_to(&shop.url.replace("//postgres@", &format!("//{role}@"))).await;
+        db.assert(&format!("session_user = '{role}'")).await;
+        db.execute(SPY).await;
+        Self(db)
+    }
+
+    /// Runs each statement, whether or not it fails.
+    async fn attempt(&self, statements: &[String]) {
+        for statement in statements {
+            _ = self.0.client.batch_execute(statement).await;
+        }
+    }
+
+    async fn has_escalated(&self) -> bool {
+        self.0.row("SELECT is_called FROM pg_temp.escalations").await.get(0)
+    }
+}
+
+/// Returns the text `expression` for each of `rows`.
+async fn select_all(db: &SqlClient, expression: &str, rows: &str) -> Vec<String> {
+    db.row(&format!("SELECT array_agg({expression}) FROM {rows}")).await.get(0)
+}
+
+/// Returns, for each PL/pgSQL function, a statement that compiles it in the caller's search path.
+async fn compilations(db: &SqlClient) -> Vec<String> {
+    let statement = "format('SELECT plpgsql_validator(%s) -- %s', oid, proname)";
+    select_all(db, statement, &format!("{FUNCTIONS} AND {IS_PLPGSQL}")).await
+}
+
+/// Returns, for each function, a call whose arguments are null.
+async fn calls(db: &SqlClient) -> Vec<String> {
+    let arguments = "array_to_string(array_fill('NULL'::text, ARRAY[pronargs]), ', ')";
+    select_all(db, &format!("format('SELECT oncekey.%I(%s)', proname, {arguments})"), FUNCTIONS).await
+}
+
+/// Hides each built-in type behind a temporary domain, runs `preparation`, and then uses every function.
+async fn escalates_through_types(shop: &Shop, name: &str, preparation: &[String]) -> bool {
+    let (owner, attacker) = (shop.connect().await, Attacker::log_in(shop, name).await);
+    let domain = "format('CREATE DOMAIN pg_temp.%I AS pg_catalog.%1$I CHECK (pg_temp.spy())', typname)";
+    attacker.0.execute(&select_all(&owner, domain, &format!("{TYPES} AND typtype = 'b'")).await.join(";")).await;
+    attacker.attempt(preparation).await;
+    attacker.attempt(&calls(&owner).await).await;
+    attacker.0.commit_order(name).await;
+    assert_eq!(attacker.0.claim(name).await, "completed");
+    attacker.has_escalated().await
+}
+
+#[tokio::test]
+async fn temporary_type_does_not_run_as_the_owner() {
+    for server in SERVERS {
+        let shop = Shop::open(server).await;
+        let owner = shop.connect().await;
+        assert!(!escalates_through_types(&shop, "calls", &calls(&owner).await).await);
+        assert!(!escalates_through_types(&shop, "compiles", &compilations(&owner).await).await);
+
+        let body = "DECLARE hash bytea; BEGIN RETURN true; END";
+        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS boolean {DEFINER} AS '{body}'")).await;
+        assert!(escalates_through_types(&shop, "control", &compilations(&owner).await).await);
+    }
+}
+
+/// The test above sees only the variables that its calls reach. Here each built-in type is hidden behind an undefined
+/// one, so a function fails to compile if any of its variables depends on the search path.
+#[tokio::test]
+async fn no_variable_takes_its_type_from_the_search_path() {
+    for server in SERVERS {
+        let shop = Shop::open(server).await;
+        let owner = shop.connect().await;
+        let body = "BEGIN IF false THEN DECLARE ids uuid[]; BEGIN END; END IF; END";
+        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS void {DEFINER} AS '{body}'")).await;
+        owner.execute("CREATE SCHEMA hiding").await;
+        owner.execute(&select_all(&owner, "format('CREATE TYPE hiding.%I', typname)", TYPES).await.join(";")).await;
+
+        let db = shop.connect().await;
+        db.execute("SET search_path = hiding, pg_catalog").await;
+        for statement in compilations(&owner).await {
+            let result = db.client.batch_execute(&statement).await;
+            assert_eq!(result.is_err(), statement.ends_with(" added"), "{statement}: {result:?}");
+        }
+    }
+}
+
+/// Attaches each trigger function to a temporary view. The view has every column name of oncekey's tables, including
+/// `ctid`, but with a type whose casts call the attacker's code.
+async fn escalates_through_triggers(shop: &Shop, name: &str) -> bool {
+    let (owner, attacker) = (shop.connect().await, Attacker::log_in(shop, name).await);
+    let columns = "pg_attribute JOIN pg_class ON oid = attrelid \
+        WHERE relnamespace = 'oncekey'::regnamespace AND relkind = 'r'";
+    let fields = select_all(&owner, "DISTINCT format('NULL::pg_temp.bait AS %I', attname)", columns).await.join(", ");
+    attacker.0.execute(&format!("CREATE TYPE pg_temp.bait AS ENUM (); CREATE TEMP VIEW trap AS SELECT {fields}")).await;
+
+    for function in
+        select_all(&owner, "proname::text", &format!("{FUNCTIONS} AND prorettype = 'trigger'::regtype")).await
+    {
+        // Offer one cast at a time, because several could make an operator ambiguous.
+        for target in select_all(&owner, "DISTINCT atttypid::regtype::text", columns).await {
+            let attach = format!(
+                "BEGIN;
+                 CREATE FUNCTION pg_temp.convert(pg_temp.bait) RETURNS {target} LANGUAGE plpgsql STABLE
+                     AS 'BEGIN PERFORM pg_temp.spy(); RETURN NULL; END';
+                 CREATE CAST (pg_temp.bait AS {target}) WITH FUNCTION pg_temp.convert AS IMPLICIT;
+                 CREATE TRIGGER attack INSTEAD OF INSERT ON trap FOR EACH ROW EXECUTE FUNCTION oncekey.{function}()"
+            );
+            attacker.0.execute(&attach).await;
+            attacker.attempt(&["INSERT INTO trap DEFAULT VALUES".into(), "ROLLBACK".into()]).await;
+        }
+    }
+    attacker.has_escalated().await
+}
+
+#[tokio::test]
+async fn trigger_on_another_table_does_not_run_as_the_owner() {
+    for server in SERVERS {
+        let shop = Shop::open(server).await;
+        let owner = shop.connect().await;
+        owner.commit_order("key").await;
+        assert!(!escalates_through_triggers(&shop, "attaches").await);
+
+        let body = "BEGIN PERFORM FROM oncekey.idempotency_keys WHERE id = NEW.id; RETURN NULL; END";
+        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS trigger {DEFINER} AS '{body}'")).await;
+        assert!(escalates_through_triggers(&shop, "control").await);
+    }
+}
