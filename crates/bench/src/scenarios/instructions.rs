@@ -3,12 +3,15 @@
 //!
 //! The profiles stay in `target/bench/callgrind`, for `callgrind_annotate`.
 
+mod shapes;
+
 use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Process, free_address};
+use oncekey_testkit::{Client, Process, free_address};
 
+use self::shapes::{SHAPES, Sample};
 use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
 use crate::format::integer;
@@ -38,6 +41,11 @@ const CASES: [(&str, Store, Request, f64, f64); 6] = [
     ("No key", Store::Memory, Request::Unkeyed, 1.58, 21.0),
 ];
 
+/// The budgets of every shape of request: the most instructions for each byte, and the most that they may grow for
+/// four times the size. A quadratic cost would grow 16 times.
+const MAX_INSTRUCTIONS_PER_BYTE: f64 = 5000.0;
+const MAX_GROWTH: f64 = 6.0;
+
 /// The costs of one request.
 struct Counts {
     instructions: f64,
@@ -55,12 +63,8 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
         let requests = if quick { 100 } else { REQUESTS };
 
         let database = Database::start(store)?;
-        let (address, admin) = (free_address()?, free_address()?);
-        let mut command = callgrind(&profile("oncekey"), gateway)?;
-        command.args(["serve", "--upstream", &format!("http://{}", upstream.address), "--store", &database.url()]);
-        let mut process = Process::start(command.args([format!("--listen={address}"), format!("--admin={admin}")]))?;
-        process.wait_until_ready(admin, "/readyz").await?;
-        let oncekey = count(Server { process, address }, &profile("oncekey"), request, requests).await?;
+        let server = start_gateway(gateway, &profile("oncekey"), &upstream, &["--store", &database.url()]).await?;
+        let oncekey = count(server, &profile("oncekey"), request, requests).await?;
 
         let database = Database::start(store)?;
         let mut command = callgrind(&profile("baseline"), &std::env::current_exe()?)?;
@@ -80,7 +84,62 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
             regressions.push(format!("\"{name}\" exceeds a ratio of {max_ratio} or {max_allocations} allocations"));
         }
     }
+    text += &count_shapes(gateway, &upstream, quick, &mut regressions).await?;
     Ok(Report::new("instructions", text).failure((!regressions.is_empty()).then(|| regressions.join("; "))))
+}
+
+/// Returns a table of what one request of each shape costs at two sizes. Adds those over budget to `regressions`.
+async fn count_shapes(gateway: &Path, upstream: &Server, quick: bool, regressions: &mut Vec<String>) -> Result<String> {
+    let dir = workspace::output_dir("callgrind")?;
+    let config = dir.join("shapes.toml");
+    std::fs::write(&config, shapes::CONFIG)?;
+    let args = ["--store", &Database::Memory.url(), "--config", &config.to_string_lossy()];
+    let server = start_gateway(gateway, "shapes", upstream, &args).await?;
+
+    let mut dumps = 0;
+    let mut measure = async |sample: Sample| -> Result<(f64, f64)> {
+        dumps += 1;
+        let request = sample.request.scope("acc-1").key(&format!("key-{dumps}"));
+        callgrind::control(server.process.id(), "zero")?;
+        let response = Client::new(server.address).call_without_timeout(&request).await?;
+        callgrind::control(server.process.id(), "dump")?;
+        // Insist on the upstream's status. A request that was refused before its body was parsed would look cheap.
+        if response.status != 201 {
+            return Err(format!("the gateway answered {response:?}").into());
+        }
+        let instructions = Profile::read(&dir.join(format!("shapes.{dumps}")))?.instructions()? as f64;
+        Ok((instructions, instructions / sample.size as f64))
+    };
+
+    let kib = if quick { 2 } else { 12 };
+    let mut text = format!(
+        "\nEach row below is one request. Its bytes are counted as sent or decoded, whichever is more.\n\n\
+         | Shape | Instructions at {kib} KiB | At {} KiB | Growth | Most per byte |\n|---|---:|---:|---:|---:|\n",
+        4 * kib
+    );
+    for (name, build) in SHAPES {
+        // Discard a first request. Its one-time work, such as starting a thread, would hide some of the growth.
+        measure(build(1024)).await?;
+        let (small, small_per_byte) = measure(build(kib * 1024)).await?;
+        let (large, large_per_byte) = measure(build(4 * kib * 1024)).await?;
+        let (growth, per_byte) = (large / small, small_per_byte.max(large_per_byte));
+        writeln!(text, "| {name} | {} | {} | {growth:.1} | {} |", integer(small), integer(large), integer(per_byte))?;
+        if !quick && (growth > MAX_GROWTH || per_byte > MAX_INSTRUCTIONS_PER_BYTE) {
+            regressions.push(format!(
+                "\"{name}\" exceeds a growth of {MAX_GROWTH} or {MAX_INSTRUCTIONS_PER_BYTE} instructions per byte"
+            ));
+        }
+    }
+    Ok(text)
+}
+
+async fn start_gateway(gateway: &Path, profile: &str, upstream: &Server, args: &[&str]) -> Result<Server> {
+    let (address, admin) = (free_address()?, free_address()?);
+    let mut command = callgrind(profile, gateway)?;
+    command.args(["serve", "--upstream", &format!("http://{}", upstream.address)]).args(args);
+    let mut process = Process::start(command.args([format!("--listen={address}"), format!("--admin={admin}")]))?;
+    process.wait_until_ready(admin, "/readyz").await?;
+    Ok(Server { process, address })
 }
 
 fn callgrind(profile: &str, program: &Path) -> Result<Command> {
