@@ -20,6 +20,10 @@ pub const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 /// The header that carries the operation ID.
 pub const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
 
+/// The recorded header that marks a value of the Rust library's `run_then`, and holds its nonce (protocol rule Q15).
+/// [`strip_reserved`] removes it from a handler's response, so no response can be mistaken for a value.
+pub const VALUE_MARK: HeaderName = HeaderName::from_static("oncekey-value");
+
 /// A response stored for replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedResponse {

@@ -77,7 +77,7 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, body: Body)
     run(admin.session(), action, filter, request.dry_run, caller.operator(request.reason)?).await
 }
 
-/// Deletes the records that match a filter. Skips running operations.
+/// Deletes the records that match a filter. Skips those in the state `processing`.
 #[utoipa::path(
     post, path = "/api/v1/records/purge", operation_id = "purgeRecords", request_body = BulkPurgeRequest,
     responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),

@@ -1,8 +1,9 @@
 //! Reconstructs a record's history from the record and the audit log. No history is stored separately,
 //! so earlier attempts are known only by their count.
 
+use oncekey_core::response::VALUE_MARK;
 use oncekey_core::{OwnerId, Record, State, Timestamp};
-use oncekey_store::{AuditChange, AuditEntry};
+use oncekey_store::{AuditChange, AuditEntry, RecordSnapshot};
 
 use crate::admin::view::EventView;
 
@@ -14,11 +15,12 @@ pub(crate) const MAX_AUDIT_ENTRIES: u32 = 50;
 /// `state` is the state as of now, which may be ahead of the stored one. `entries` are the record's audit
 /// entries, newest first. If the record was purged and recreated, operator actions on the earlier record
 /// are included.
-pub(crate) fn history(record: &Record, state: State, entries: &[AuditEntry]) -> Vec<EventView> {
+pub(crate) fn history(found: &RecordSnapshot, state: State, entries: &[AuditEntry]) -> Vec<EventView> {
+    let record = &found.record;
     // If an operator set the outcome, the audit entry describes the same event in more detail.
     let set_by_operator = entries.iter().any(|entry| entry.set_outcome_of(record));
     let mut events = claim_events(record);
-    events.extend(outcome_event(record).filter(|_| !set_by_operator));
+    events.extend(outcome_event(found).filter(|_| !set_by_operator));
     events.extend(entries.iter().filter_map(operator_event));
     // The times have a fixed width, so their text sorts correctly. The sort is stable, so the record's events
     // precede audit entries with the same time.
@@ -58,9 +60,15 @@ fn claim_events(record: &Record) -> Vec<EventView> {
     }
 }
 
-fn outcome_event(record: &Record) -> Option<EventView> {
+fn outcome_event(RecordSnapshot { record, response, .. }: &RecordSnapshot) -> Option<EventView> {
+    let is_value = response.as_ref().is_some_and(|response| response.headers.contains_key(VALUE_MARK));
     let detail = match record.state {
         State::Processing => return None,
+        State::Completed if is_value => {
+            "The first closure of run_then committed its value. There is no final response, so a \
+            retry runs the second closure. Only the application knows whether the work is still pending."
+                .to_owned()
+        }
         State::Completed => {
             let status = record.response_status.map_or_else(String::new, |status| format!(" with status {status}"));
             format!("The outcome was recorded{status}.")

@@ -89,7 +89,7 @@ impl<'a> Session<'a> {
         };
         let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
         let audit_log = self.call(self.store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES)).await?;
-        let history = history::history(&found.record, record.state, &audit_log.entries);
+        let history = history::history(&found, record.state, &audit_log.entries);
         let response = with_response.then(|| found.response.as_deref().map(ResponseView::new));
         Ok(Some(RecordDetail { record, history, response }))
     }

@@ -49,7 +49,8 @@ pub(crate) enum RecordsCommand {
     },
     /// Delete records
     ///
-    /// The next request with a purged key is executed again. Running operations are skipped.
+    /// The next request with a purged key is executed again. Records in the state `processing` are skipped. An
+    /// unfinished operation of the Rust library's `run_then`, such as a pending payment, is `completed` and is deleted.
     Purge {
         #[command(flatten)]
         selection: Selection,

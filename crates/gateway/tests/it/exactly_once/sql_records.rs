@@ -32,6 +32,15 @@ async fn records_can_be_listed_shown_copied_and_purged() {
     assert_eq!(copy.count("oncekey.idempotency_keys").await, 0);
 }
 
+#[tokio::test]
+async fn value_of_run_then_is_not_shown_as_an_outcome() {
+    let (store, sql) = migrated().await;
+    let mark = r"concat('oncekey-value:', gen_random_uuid(), E'\n')";
+    sql.execute(&format!("SELECT oncekey._complete_raw(operation_id, NULL, 202, {mark}, '7') FROM {CLAIM}")).await;
+    let shown = succeed(&store, &["records", "show", "--scope", "acc-1", "--key", "order-1"]);
+    assert!(shown.contains("no final response") && !shown.contains("outcome was recorded"), "{shown}");
+}
+
 /// Returns a call that claims `key` with a lease.
 pub(super) fn lease_call(namespace: &str, key: &str) -> String {
     format!("oncekey.claim('acc-1', '{key}', sha256('order'), namespace => '{namespace}', lease => '1 hour')")
