@@ -1,10 +1,16 @@
 //! What oncekey needs from a PostgreSQL driver.
 
 use std::ops::{Deref, DerefMut};
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::runtime::Handle;
+use tokio::time::timeout;
+
+/// The wait for a connection after which a warning is logged. It is below the usual timeouts of pools, so that the
+/// warning also explains those.
+const LONG_WAIT: Duration = Duration::from_secs(2);
 
 /// A pool of PostgreSQL connections, in which oncekey can run a transaction.
 ///
@@ -86,11 +92,26 @@ impl<D: Database> Database for Arc<D> {
 /// What a closure writes through. For sqlx, it is `PgConnection`.
 pub type Connection<D> = <<D as Database>::Transaction as Deref>::Target;
 
+/// Begins a transaction, and logs a warning if that takes long. A pool without a timeout would otherwise hang in
+/// silence once each of its connections belongs to a request that waits for another.
+pub(crate) async fn begin<D: Database>(database: &Arc<D>) -> Result<D::Transaction, D::Error> {
+    let mut begin = pin!(begin_cancel_safe(database));
+    if let Ok(result) = timeout(LONG_WAIT, &mut begin).await {
+        return result;
+    }
+    tracing::warn!(
+        "still waiting for a connection from the pool after {LONG_WAIT:?}; unless the database is busy or down, a \
+         handler holds one connection while it waits for a second, which can deadlock the pool; drop any connection \
+         before calling `run`, and use only `tx` in its closure"
+    );
+    begin.await
+}
+
 /// Calls [`Database::begin`] in a way that is cancel safe.
 ///
 /// Some drivers, such as sqlx 0.8, return a connection to the pool with its transaction still open if they are
 /// cancelled during `BEGIN`. The call starts in the caller's task, because a pool's hooks may read task-locals.
-pub(crate) async fn begin<D: Database>(database: &Arc<D>) -> Result<D::Transaction, D::Error> {
+async fn begin_cancel_safe<D: Database>(database: &Arc<D>) -> Result<D::Transaction, D::Error> {
     let database = Arc::clone(database);
     let begin = Box::pin(async move { D::begin(&database).await });
     if D::IS_BEGIN_CANCEL_SAFE {
