@@ -8,8 +8,8 @@ use std::pin::Pin;
 
 use actix_web::body::{BodySize, MessageBody as _, to_bytes};
 use actix_web::dev::Payload;
-use actix_web::error::ErrorBadRequest;
-use actix_web::http::{StatusCode, header};
+use actix_web::error::{ErrorBadRequest, InternalError};
+use actix_web::http::{StatusCode, Version, header};
 use actix_web::{FromRequest, HttpRequest, HttpResponse, Responder};
 use bytes::Bytes;
 use oncekey_core::Problem;
@@ -27,6 +27,7 @@ use crate::scope::{self, Scope};
 
 /// A request that takes effect once for each `Idempotency-Key`. It wraps the extractor of the body, such as
 /// `web::Json<T>`, whose configuration and limit still apply. A handler without a body takes a plain `Idempotent`.
+/// If an earlier argument has taken the body, the response is a 500 that names the fix.
 ///
 /// Extracting it does not touch the database. So the other extractors, such as your authentication, run before every
 /// replay, and an error of `T` is not recorded. It dereferences to `T`, and [`run`](Self::run) does the work.
@@ -126,6 +127,13 @@ impl<T> Idempotent<T> {
     /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
     ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
     ///   responses are final.
+    /// - Both closures have the same error type.
+    ///
+    /// To charge a card, `second` reads the payment's row, and calls the provider only if it is still pending:
+    ///
+    /// - Take every parameter from the row, and none from the clock. A provider refuses a key whose parameters change.
+    /// - Stop before the provider forgets the key, often after 24 hours. A later call would charge again.
+    /// - Answer 202 while the provider has no result, as after a timeout, or its 409 for a concurrent duplicate.
     ///
     /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
     /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.
@@ -191,8 +199,12 @@ impl<T: FromRequest + 'static> FromRequest for Idempotent<T> {
 
     fn from_request(original: &HttpRequest, payload: &mut Payload) -> Self::Future {
         let original = original.clone();
+        let is_missing = matches!(payload, Payload::None);
         let body = BodyCopy::new(payload.take());
-        let payload = T::from_request(&original, &mut body.payload());
+        // Put the copying stream in the original's place. If `T` does not take it, a later extractor would otherwise
+        // find an empty body.
+        *payload = body.payload();
+        let payload = T::from_request(&original, payload);
         Box::pin(async move {
             let request = Request {
                 route: original.match_pattern().as_deref().unwrap_or("*").into(),
@@ -201,8 +213,21 @@ impl<T: FromRequest + 'static> FromRequest for Idempotent<T> {
                 headers: from_actix_headers(original.headers()),
                 body: Bytes::new(),
             };
+            if is_missing && may_have_body(&request, original.version()) {
+                return Err(
+                    InternalError::from_response("the body is gone", to_actix(request.refuse_taken_body())).into()
+                );
+            }
             Ok(Self { original, request, body, payload: payload.await.map_err(Into::into)? })
         })
+    }
+}
+
+/// Returns whether a request's head allows a body. HTTP/1 must announce one, but HTTP/2 need not.
+fn may_have_body(request: &Request, version: Version) -> bool {
+    match request.content_length() {
+        Some(length) => length > 0,
+        None => version >= Version::HTTP_2 || request.headers.contains_key(http::header::TRANSFER_ENCODING),
     }
 }
 
@@ -214,10 +239,10 @@ impl<T> Deref for Idempotent<T> {
     }
 }
 
-impl<T: fmt::Debug> fmt::Debug for Idempotent<T> {
+impl<T> fmt::Debug for Idempotent<T> {
+    /// Omits the body, which may contain credentials. `#[instrument]` would log it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut debug = f.debug_struct("Idempotent");
-        debug.field("request", &self.request).field("payload", &self.payload).finish_non_exhaustive()
+        f.debug_struct("Idempotent").field("request", &self.request).finish_non_exhaustive()
     }
 }
 

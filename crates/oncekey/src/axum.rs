@@ -99,6 +99,13 @@ impl<T> Idempotent<T> {
     /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
     ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
     ///   responses are final.
+    /// - Both closures have the same error type.
+    ///
+    /// To charge a card, `second` reads the payment's row, and calls the provider only if it is still pending:
+    ///
+    /// - Take every parameter from the row, and none from the clock. A provider refuses a key whose parameters change.
+    /// - Stop before the provider forgets the key, often after 24 hours. A later call would charge again.
+    /// - Answer 202 while the provider has no result, as after a timeout, or its 409 for a concurrent duplicate.
     ///
     /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
     /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.
@@ -165,6 +172,9 @@ impl<S: Send + Sync, T: FromRequest<S>> FromRequest<S> for Idempotent<T> {
             };
             request.reject(&problem).map(Body::from)
         })?;
+        if request.body.is_empty() && request.content_length().is_some_and(|length| length > 0) {
+            return Err(request.refuse_taken_body().map(Body::from));
+        }
 
         let copy = axum::extract::Request::from_parts(head, request.body.clone().into());
         let payload = T::from_request(copy, state).await.map_err(IntoResponse::into_response)?;
@@ -180,8 +190,9 @@ impl<T> Deref for Idempotent<T> {
     }
 }
 
-impl<T: fmt::Debug> fmt::Debug for Idempotent<T> {
+impl<T> fmt::Debug for Idempotent<T> {
+    /// Omits the body, which may contain credentials. `#[instrument]` would log it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Idempotent").field("request", &self.request).field("payload", &self.payload).finish()
+        f.debug_struct("Idempotent").field("request", &self.request).finish_non_exhaustive()
     }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{HeaderMap, Method, Response, Uri};
+use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri};
 use oncekey_core::fingerprint::{Body, RequestParts};
 use oncekey_core::problem::{Code, ProblemFormat, is_navigation};
 use oncekey_core::sql::SCOPE_SOURCE;
@@ -19,6 +20,14 @@ const RETRY_AFTER: Duration = Duration::from_secs(2);
 /// A response that oncekey sends instead of the handler's: a replay, a problem or a 500.
 pub(crate) type Substitute = Box<Response<Bytes>>;
 
+/// Returns a 500 whose body is `message`.
+pub(crate) fn internal_error(message: impl Into<Bytes>) -> Substitute {
+    let mut response = Response::new(message.into());
+    *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+    response.into()
+}
+
 /// What oncekey keeps of a request.
 pub(crate) struct Request {
     /// The route's pattern, such as `/orders/{id}`.
@@ -31,6 +40,20 @@ pub(crate) struct Request {
 }
 
 impl Request {
+    pub(crate) fn content_length(&self) -> Option<u64> {
+        self.headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+    }
+
+    /// Logs and returns the error for a body that the application has taken before oncekey could read it. All bodies
+    /// would otherwise look equal, so a request with another amount would get a replay.
+    pub(crate) fn refuse_taken_body(&self) -> Substitute {
+        const MESSAGE: &str = "another extractor or middleware has taken the request's body, so oncekey cannot compare \
+            it with a retry's; wrap that extractor, as in `Idempotent<Json<T>>`, or let the middleware put the body back";
+        tracing::error!(route = %self.route, "{MESSAGE}");
+        telemetry::count_request(&self.route, "failed");
+        internal_error(MESSAGE)
+    }
+
     /// Returns the response for a request that is refused before its key is known.
     pub(crate) fn reject(&self, problem: &Problem) -> Substitute {
         telemetry::count_request(&self.route, telemetry::problem_outcome(problem.code));

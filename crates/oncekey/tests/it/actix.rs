@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use actix_web::dev::Service as _;
 use actix_web::error::{InternalError, PayloadError};
-use actix_web::http::StatusCode;
+use actix_web::http::{StatusCode, Version};
 use actix_web::test::{TestRequest, init_service};
 use actix_web::web::{self, Bytes, Data, Json, JsonConfig};
 use actix_web::{App, HttpResponse};
@@ -50,6 +50,14 @@ async fn no_body(once: State, request: Idempotent) -> HttpResponse {
     request.run(&once, "alice", async |_, ()| Ok::<_, actix_web::Error>(HttpResponse::NoContent())).await
 }
 
+async fn body_before(once: State, _: Json<u32>, request: Idempotent) -> HttpResponse {
+    no_body(once, request).await
+}
+
+async fn body_after(once: State, request: Idempotent, body: String) -> HttpResponse {
+    request.run(&once, "alice", async |_, ()| Ok::<_, actix_web::Error>(body)).await
+}
+
 /// Saves an entry. Then it answers 202, 502 and 201 to successive attempts, with the value as the body.
 async fn pay(once: State, request: Idempotent<String>) -> HttpResponse {
     static ATTEMPTS: AtomicUsize = AtomicUsize::new(0);
@@ -71,14 +79,19 @@ async fn pay(once: State, request: Idempotent<String>) -> HttpResponse {
 
 /// Sends a POST whose body arrives in `chunks`. An empty key is left out.
 async fn send(once: &Once<PgPool>, path: &str, key: &str, chunks: Vec<Result<Bytes, PayloadError>>) -> Answer {
+    let request = TestRequest::post().uri(path).insert_header(("content-type", "application/json"));
+    let request = if key.is_empty() { request } else { request.insert_header(("idempotency-key", key)) };
+    call(once, request, chunks).await
+}
+
+async fn call(once: &Once<PgPool>, request: TestRequest, chunks: Vec<Result<Bytes, PayloadError>>) -> Answer {
     let teapot = JsonConfig::default().error_handler(|error, _| actix_web::error::ErrorImATeapot(error));
     let app = App::new().app_data(Data::new(once.clone())).app_data(teapot);
     let app = app.route("/steps", web::post().to(steps)).route("/json", web::post().to(json));
     let app = app.route("/upload", web::post().to(upload)).route("/no-body/{id}", web::post().to(no_body));
     let app = app.route("/pay", web::post().to(pay));
+    let app = app.route("/before", web::post().to(body_before)).route("/after", web::post().to(body_after));
 
-    let request = TestRequest::post().uri(path).insert_header(("content-type", "application/json"));
-    let request = if key.is_empty() { request } else { request.insert_header(("idempotency-key", key)) };
     let payload: actix_web::dev::Payload = actix_web::dev::Payload::Stream { payload: Box::pin(stream::iter(chunks)) };
     let (request, _) = request.to_request().replace_payload(payload);
 
@@ -152,4 +165,26 @@ async fn second_closure_runs_until_it_has_a_final_response() {
         assert_eq!(send(&once, "/pay", "refused", in_chunks("k\ninsert a, raise 409")).await.summary(), expected);
     }
     assert_eq!(shop.entries("k").await, 1);
+}
+
+#[tokio::test]
+async fn body_that_an_earlier_extractor_has_taken_is_reported() {
+    let once = Shop::open().await.once().await;
+    for request in [
+        TestRequest::post().insert_header(("content-length", 1)),
+        TestRequest::post().insert_header(("transfer-encoding", "chunked")),
+        TestRequest::post().version(Version::HTTP_2),
+    ] {
+        let request =
+            request.insert_header(("content-type", "application/json")).insert_header(("idempotency-key", "k"));
+        let answer = call(&once, request.uri("/before"), in_chunks("7")).await;
+        assert!(answer.status == 500 && answer.text().contains("`Idempotent<Json<T>>`"), "{answer:?}");
+    }
+}
+
+#[tokio::test]
+async fn body_that_a_later_extractor_reads_is_compared() {
+    let once = Shop::open().await.once().await;
+    assert_eq!(send(&once, "/after", "k", in_chunks("7")).await.text(), "7");
+    assert_eq!(send(&once, "/after", "k", in_chunks("8")).await.summary(), "409 key-reused");
 }
