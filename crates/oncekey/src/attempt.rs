@@ -8,8 +8,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Response, StatusCode};
 use metrics::{counter, histogram};
 use oncekey_core::policy::OUTCOME_HEADER;
@@ -27,7 +25,7 @@ use crate::milestones::Milestone;
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::reply::{FrameworkResponse, Reply};
-use crate::request::{Request, Substitute};
+use crate::request::{Request, Substitute, internal_error};
 use crate::settings::KEY_HEADER;
 use crate::settle::{Decision, is_final, settle};
 use crate::sql::{Content, NewRecord, Recorded, Replacement, Statements, TableUse};
@@ -234,17 +232,18 @@ impl<'a, D: Database> Attempt<'a, D> {
     /// Commits the handler's writes.
     async fn commit(&mut self, mut transaction: D::Transaction, record: &NewRecord<'_>) -> Result<(), Error> {
         let Request { route, method, .. } = &self.request;
-        if self.once.shared.milestones.reach(route, method, Milestone::SuccessChecked)
-            && self.once.sql.table_use::<D>(&mut transaction).await? == TableUse::None
-        {
+        let is_unused = self.once.shared.milestones.reach(route, method, Milestone::SuccessChecked)
+            && self.once.sql.table_use::<D>(&mut transaction).await? == TableUse::None;
+        self.record_and_commit(transaction, record).await?;
+        if is_unused {
             // Only warn. If the request failed instead, each retry would repeat a write that went through the pool.
             tracing::warn!(
-                %method, %route,
+                method = %self.request.method, route = %self.request.route,
                 "the route succeeded, but its transaction used no table; if it writes through the pool, use the \
                  closure's connection instead, or a retry after a crash will repeat those writes"
             );
         }
-        self.record_and_commit(transaction, record).await
+        Ok(())
     }
 
     async fn record_and_commit(
@@ -253,7 +252,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
         let Some(operation) = &mut self.operation else {
-            Statements::check_not_aborted::<D>(&mut transaction).await?;
+            Statements::check_intact::<D>(&mut transaction).await?;
             return D::commit(transaction).await.map_err(Error::database::<D>);
         };
         operation.commit(transaction, record).await
@@ -367,12 +366,7 @@ impl<'a, D: Database> Attempt<'a, D> {
             }
             // Send the error's fixed message, which names the fix. The database's own error may contain data, so it
             // goes only to the log.
-            _ => {
-                let mut response = Response::new(Bytes::from(error.to_string()));
-                *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
-                response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
-                response.into()
-            }
+            _ => internal_error(error.to_string()),
         }
     }
 

@@ -57,7 +57,8 @@ impl<D: Database> Once<D> {
     /// # Errors
     ///
     /// An error of `work` rolls back and frees the key. The others are converted from an [`Error`], such as
-    /// [`Error::KeyReused`] for a different payload. Calling `run` again is safe after any of them.
+    /// [`Error::KeyReused`] for a different payload. Calling `run` again is safe after any of them, but after
+    /// [`UsageKind::TransactionEnded`] it fails until an operator has resolved the key.
     ///
     /// # Cancel safety
     ///

@@ -6,7 +6,7 @@ type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// An error from [`Once::run`](crate::Once::run) or [`Once::install`](crate::Once::install).
 ///
-/// Calling either again is safe after any error: the work never takes effect twice.
+/// Calling either again is safe after any error: the writes of oncekey's transaction never commit twice.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -31,7 +31,7 @@ pub enum Error {
     },
 
     /// The setup, an argument or the closure has a mistake, such as a missing schema. The transaction is rolled back.
-    /// If the closure ended it with a raw `ROLLBACK`, PostgreSQL has committed each later statement by itself.
+    /// Only after [`UsageKind::TransactionEnded`] may some of the closure's writes have committed.
     #[error("{kind}")]
     #[non_exhaustive]
     Usage {
@@ -70,10 +70,12 @@ pub enum UsageKind {
          with the role that it started with"
     )]
     RoleChanged,
-    /// The closure sent a raw `COMMIT` or `ROLLBACK`.
+    /// The transaction ended before the closure returned `Ok`. The writes after that point may have committed by
+    /// themselves, so oncekey tries to block the key. Later calls then get [`OutcomeUnknown`](Self::OutcomeUnknown).
     #[error(
-        "the closure ended oncekey's transaction; remove its COMMIT or ROLLBACK, because oncekey commits the \
-         writes together with the key"
+        "oncekey's transaction ended inside the closure, so later writes may have committed by themselves; either the \
+         closure sent COMMIT or ROLLBACK, or it ignored a database error and then called `begin()`, which makes sqlx \
+         roll back; remove that statement, or run the one that may fail in a nested transaction (a savepoint)"
     )]
     TransactionEnded,
     /// The closure succeeded although one of its statements had failed.
@@ -86,10 +88,7 @@ pub enum UsageKind {
     #[error("cannot record the response, because its status is not from 200 to 599")]
     InvalidStatus,
     /// The response's `Oncekey-Outcome` header is invalid.
-    #[error(
-        "the response's Oncekey-Outcome header must have a single value: completed, failed or released; a \
-         transaction's outcome is never unknown"
-    )]
+    #[error("the response's Oncekey-Outcome header must have a single value: completed, failed or released")]
     InvalidOutcome,
     /// The response's body failed while oncekey read it.
     #[error("cannot read the body of the closure's response; the log has the body's error")]
@@ -118,8 +117,12 @@ pub enum UsageKind {
     /// `run` was called for an operation that `run_then` has begun.
     #[error("`run_then` began this key's operation, and only `run_then` can finish it; keep it on this route")]
     UnfinishedOperation,
-    /// An at-most-once client claimed the same key, and never recorded an outcome.
-    #[error("another client left this key with an unknown outcome; resolve it with `oncekey records resolve`")]
+    /// An earlier call may have taken effect without a record, as after [`TransactionEnded`](Self::TransactionEnded).
+    /// The key stays blocked until an operator resolves it, or for 30 days.
+    #[error(
+        "an earlier call left this key with an unknown outcome; find it with `oncekey records list --state unknown`, \
+         and resolve it with `oncekey records resolve`"
+    )]
     OutcomeUnknown,
 }
 

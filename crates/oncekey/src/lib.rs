@@ -41,6 +41,7 @@
 //! | Returns `Ok` with a status below 400 | Commit | Gets a replay |
 //! | Returns `Ok` with the header `Oncekey-Outcome: completed`, as for a declined payment | Commit | Gets a replay |
 //! | Ends with 401, 403, 408, 425, 429 or a 5xx | Roll back | Runs again |
+//! | Returns `Err` with a 2xx | Roll back | Runs again |
 //! | Ends with any other `Err` or 4xx, such as 404 or 409 | Roll back | Gets a replay |
 //! | Panics or is cancelled, or the process dies | Roll back | Runs again |
 //!
@@ -61,8 +62,8 @@
 //! | The second closure | A retry |
 //! |---|---|
 //! | Returns `Ok` with a status below 400, other than 202 | Gets a replay |
-//! | Returns `Ok` with an error status and `Oncekey-Outcome: completed`, as for a declined card | Gets a replay |
-//! | Returns 202, any other error, or `Oncekey-Outcome: failed` or `released` | Runs the second closure again |
+//! | Returns `Ok` with `Oncekey-Outcome: completed`, as in the 402 of a declined card, or the 202 of a published event | Gets a replay |
+//! | Returns any other 202 or error, or `Oncekey-Outcome: failed` or `released` | Runs the second closure again |
 //! | Panics or is cancelled, or the process dies | Runs the second closure again |
 //!
 //! Attempts can overlap, so give a payment provider the payment's ID as its idempotency key. The first final response

@@ -16,9 +16,9 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::database::Database;
-use crate::error::Error;
+use crate::error::{Error, UsageKind};
 use crate::once::Once;
-use crate::sql::{Content, Found, NewRecord, Origin, Recorded, Replacement};
+use crate::sql::{Content, Found, Hold, NewRecord, Origin, Recorded, Replacement};
 use crate::telemetry::{self, Activity};
 use crate::value::Value;
 
@@ -43,15 +43,15 @@ pub(crate) struct Operation<'a, D> {
     once: &'a Once<D>,
     route: Arc<str>,
     pub(crate) identity: Identity,
-    /// The request's part of the record that `commit` must insert, if the key is reserved instead of claimed.
-    reservation: Option<(Origin, Content)>,
+    /// `None` until a claim is granted.
+    hold: Option<Hold>,
     /// The `outcome` label that the call gets in `oncekey_requests_total` if it ends now.
     pub(crate) outcome: &'static str,
 }
 
 impl<'a, D: Database> Operation<'a, D> {
     pub(crate) fn new(once: &'a Once<D>, route: Arc<str>, identity: Identity) -> Self {
-        Self { once, route, identity, reservation: None, outcome: "failed" }
+        Self { once, route, identity, hold: None, outcome: "failed" }
     }
 
     /// Claims the key for `request`. While another transaction holds it, polls for up to `duplicate_wait`, and holds no
@@ -129,11 +129,11 @@ impl<'a, D: Database> Operation<'a, D> {
         let origin = Origin::new(&self.identity, fingerprint, [&self.route, request.method.as_str(), request.path]);
         let tries_reserving = is_likely_new && shared.may_reserve.get() == Some(&true);
         if tries_reserving && sql.reserve::<D>(&mut transaction, self.identity.id()).await? {
-            self.reservation = Some((origin, content));
+            self.hold = Some(Hold { origin, reserved_for: Some(content) });
             return Ok((transaction, None));
         }
-        self.reservation = None;
         let found = sql.claim::<D>(&mut transaction, &origin, content).await?;
+        self.hold = found.is_none().then_some(Hold { origin, reserved_for: None });
         Ok((transaction, found))
     }
 
@@ -148,16 +148,36 @@ impl<'a, D: Database> Operation<'a, D> {
         mut transaction: D::Transaction,
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
+        let hold = self.hold.take().expect("the transaction comes from a granted claim");
         let complete_and_commit = async {
-            self.once
-                .sql
-                .complete::<D>(&mut transaction, self.identity.id(), self.reservation.as_ref(), record)
-                .await?;
+            self.once.sql.complete::<D>(&mut transaction, self.identity.id(), &hold, record).await?;
             D::commit(transaction).await.map_err(Error::database::<D>)
         };
-        telemetry::time_store_call("complete", complete_and_commit).await?;
-        self.outcome = "executed";
-        Ok(())
+        let result = telemetry::time_store_call("complete", complete_and_commit).await;
+        match result {
+            Ok(()) => self.outcome = "executed",
+            // Box this rare step, which would otherwise enlarge the future of every request.
+            Err(Error::Usage { kind: UsageKind::TransactionEnded, .. }) => Box::pin(self.block_key(&hold.origin)).await,
+            Err(_) => {}
+        }
+        result
+    }
+
+    /// Makes the key `unknown`, after its transaction has ended inside the closure. The closure's later statements may
+    /// have committed by themselves, and each retry would repeat them.
+    async fn block_key(&mut self, origin: &Origin) {
+        let Once { database, settings, sql, shared } = self.once;
+        self.outcome = "unknown";
+        let consequence = match sql.mark_unknown(database, origin).await {
+            Ok(true) => "its key is blocked until you resolve it with `oncekey records resolve`".to_owned(),
+            Ok(false) => "a duplicate has already taken its key".to_owned(),
+            Err(error) => format!("its key could not be blocked: {}", error.with_causes()),
+        };
+        let (route, operation) = (&self.route, self.identity.id());
+        tracing::error!(%route, %operation, "the operation may have committed some of its writes, and {consequence}");
+        // Ask for another sweep, which publishes the gauge of unknown records. Otherwise no alert would fire until the
+        // next request.
+        shared.sweeper.note_claim(database, sql, settings.sweep_interval);
     }
 
     /// Records a final response in place of the value that has `nonce`, unless another attempt has done so.

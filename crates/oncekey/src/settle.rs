@@ -2,7 +2,7 @@
 
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
-use oncekey_core::policy::{RecordingPolicy, ResponseClass};
+use oncekey_core::policy::{OUTCOME_HEADER, RecordingPolicy, ResponseClass};
 
 use crate::error::{Error, UsageKind};
 
@@ -29,6 +29,9 @@ pub(crate) fn settle(
         Ok(Some(ResponseClass::Completed)) => (true, true),
         Ok(Some(ResponseClass::Failed | ResponseClass::Released)) => (false, false),
         Ok(Some(ResponseClass::Unknown)) | Err(_) => return Err(Error::usage(UsageKind::InvalidOutcome)),
+        // Do not record an `Err` with a 2xx. Middleware may still turn it into an error, from an extension that a replay
+        // would lack. The retry would then get a success for writes that were rolled back.
+        Ok(None) if !is_ok && status.is_success() => (false, false),
         Ok(None) => {
             let is_final = status.as_u16() < 500
                 && !policy.is_payment_challenge(status, headers)
@@ -43,8 +46,9 @@ pub(crate) fn settle(
     })
 }
 
-/// Returns whether a response of `run_then`'s second closure ends its operation (protocol rule Q15). An error does so
-/// only if the handler declares it, because any other could hide an effect, such as a charge.
+/// Returns whether a response of `run_then`'s second closure ends its operation (protocol rule Q15). An error or a 202
+/// does so only if the handler declares it, because it could otherwise hide an effect, such as a charge.
 pub(crate) fn is_final(policy: &RecordingPolicy, status: StatusCode, headers: &HeaderMap, is_ok: bool) -> bool {
-    status != StatusCode::ACCEPTED && matches!(settle(policy, status, headers, is_ok), Ok(Decision::Commit))
+    let is_pending = status == StatusCode::ACCEPTED && !headers.contains_key(OUTCOME_HEADER);
+    !is_pending && matches!(settle(policy, status, headers, is_ok), Ok(Decision::Commit))
 }

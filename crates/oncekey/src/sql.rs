@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use oncekey_core::response::VALUE_MARK;
 use oncekey_core::sql::VERSION;
 use oncekey_core::{Fingerprint, Identity, OperationId, Recipe};
 use serde::Deserialize;
@@ -112,6 +113,16 @@ const REPLACE_VALUE: &str = "
         CASE WHEN $4 <> ''::bytea THEN $5::bytea END, '{ttl} ms'
     )";
 
+/// Makes the key of an [`Origin`] `unknown`, and returns no row if another call has taken it. The claim has a lease,
+/// because only such a claim can commit without a response.
+const MARK_UNKNOWN: &str = "
+    SELECT boolsend(oncekey.finish(claim, 'unknown', cause => 'handler failed')) AS result
+    FROM oncekey.claim(
+        convert_from($1, 'UTF8'), convert_from($2, 'UTF8'), $3, '{ttl} ms', '{namespace}', convert_from($4, 'UTF8'),
+        convert_from($5, 'UTF8'), convert_from($6, 'UTF8'), convert_from($7, 'UTF8'), '{idle_timeout} ms',
+        lease => '1 minute'
+    ) WHERE result = 'claimed'";
+
 /// Returns a [`TableUse`]. A transaction keeps a lock on each table that it has used, and the lock's mode shows whether
 /// it wrote. An `SIReadLock` does not count, because it can be left over from an earlier serializable transaction.
 const TABLE_USE: &str = "
@@ -148,6 +159,13 @@ pub(crate) enum Content {
     Value,
 }
 
+/// How a transaction holds its key.
+pub(crate) struct Hold {
+    pub(crate) origin: Origin,
+    /// What the record will contain, if the key is only reserved. `None` if a claim has already inserted the record.
+    pub(crate) reserved_for: Option<Content>,
+}
+
 /// The result of an attempt to replace a value with a final response.
 pub(crate) enum Replacement {
     Recorded,
@@ -165,7 +183,7 @@ pub(crate) enum Found {
     InProgress,
     /// The key belongs to a request with another fingerprint, which was computed with this recipe.
     KeyReused(Option<Recipe>),
-    /// An at-most-once route of another application claimed the key, and never recorded an outcome.
+    /// An earlier attempt may have taken effect without a record, so an operator must resolve the key.
     Unknown,
 }
 
@@ -187,7 +205,7 @@ pub(crate) struct NewRecord<'a> {
 
 impl<'a> NewRecord<'a> {
     pub(crate) fn of_value(value: &'a Value) -> Self {
-        let header_lines = format!("{}:{}\n", value::MARK, value.nonce);
+        let header_lines = format!("{VALUE_MARK}:{}\n", value.nonce);
         Self { status: StatusCode::ACCEPTED, header_lines, body: Some(&value.json) }
     }
 
@@ -233,6 +251,7 @@ pub(crate) struct Statements {
     for_value: NewKeyStatements,
     complete: String,
     replace_value: String,
+    mark_unknown: String,
     table_use: String,
     sweep: String,
     stats: String,
@@ -268,6 +287,7 @@ impl Statements {
             for_value: new_key(settings.ttl.max(value::MIN_TTL)),
             complete: statement(COMPLETE),
             replace_value: statement(REPLACE_VALUE),
+            mark_unknown: statement(MARK_UNKNOWN),
             table_use: statement(TABLE_USE),
             sweep: statement(&format!("SELECT convert_to(oncekey.sweep({SWEEP_BATCH})::text, 'UTF8') AS result")),
             stats: statement(STATS),
@@ -326,20 +346,19 @@ impl Statements {
         row.into_found().map(Some).ok_or(Error::usage(UsageKind::UnreadableRecord))
     }
 
-    /// Records a response. `reservation` is given if the key was reserved instead of claimed. Fails unless the
-    /// transaction still holds the key.
+    /// Records a response. Fails unless the transaction still holds the key.
     pub(crate) async fn complete<D: Database>(
         &self,
         transaction: &mut D::Transaction,
         id: OperationId,
-        reservation: Option<&(Origin, Content)>,
+        hold: &Hold,
         record: &NewRecord<'_>,
     ) -> Result<(), Error> {
         let params = record.params(&id)?;
-        let result = match reservation {
-            Some((origin, content)) => {
-                call::<D>(transaction, &self.for_content(*content).insert, &[&params[..], &origin.params()].concat())
-                    .await
+        let result = match hold.reserved_for {
+            Some(content) => {
+                let params = [&params[..], &hold.origin.params()].concat();
+                call::<D>(transaction, &self.for_content(content).insert, &params).await
             }
             None => call::<D>(transaction, &self.complete, &params).await,
         };
@@ -377,9 +396,20 @@ impl Statements {
         }
     }
 
-    /// Fails if an earlier error has aborted the transaction. Its `COMMIT` would roll back, and report no error.
-    pub(crate) async fn check_not_aborted<D: Database>(transaction: &mut D::Transaction) -> Result<(), Error> {
-        call::<D>(transaction, "SELECT ''::bytea AS result", &[]).await.map(drop)
+    /// Makes a key `unknown`, in a transaction of its own. Returns false if another call has taken the key.
+    pub(crate) async fn mark_unknown<D: Database>(&self, database: &Arc<D>, origin: &Origin) -> Result<bool, Error> {
+        let mut transaction = database::begin(database).await.map_err(Error::database::<D>)?;
+        // Override the connection's isolation level. At a stricter one, the claim of another key could make this fail.
+        call::<D>(&mut transaction, READ_COMMITTED, &[]).await?;
+        let is_marked = is_true(&call::<D>(&mut transaction, &self.mark_unknown, &origin.params()).await?);
+        D::commit(transaction).await.map_err(Error::database::<D>)?;
+        Ok(is_marked)
+    }
+
+    /// Fails if the transaction is aborted or has ended. PostgreSQL refuses a savepoint in both cases, whereas `COMMIT`
+    /// would report no error although the writes are lost.
+    pub(crate) async fn check_intact<D: Database>(transaction: &mut D::Transaction) -> Result<(), Error> {
+        call::<D>(transaction, "SAVEPOINT oncekey_check", &[]).await.map(drop)
     }
 
     /// Finds out what the transaction has done so far. This reads all of the server's locks, so call it rarely.
@@ -405,10 +435,11 @@ async fn call<D: Database>(transaction: &mut D::Transaction, sql: &str, params: 
         Some("3F000" | "42883") => Error::usage_caused_by(UsageKind::NotInstalled, error),
         // `insufficient_privilege`
         Some("42501") => Error::usage_caused_by(UsageKind::NotGranted, error),
-        // `in_failed_sql_transaction`
-        Some("25P02") => Error::usage(UsageKind::TransactionAborted),
-        // `invalid_cursor_name`, because the cursor of a reservation has ended with its transaction
-        Some("34000") => Error::usage(UsageKind::TransactionEnded),
+        // `in_failed_sql_transaction`, and `invalid_savepoint_specification`. sqlx 0.9 reports the second to the next
+        // statement after a `begin()` in an aborted transaction.
+        Some("25P02" | "3B001") => Error::usage(UsageKind::TransactionAborted),
+        // `no_active_sql_transaction`, and `invalid_cursor_name` for a reservation that has ended with its transaction
+        Some("25P01" | "34000") => Error::usage(UsageKind::TransactionEnded),
         _ => Error::database::<D>(error),
     })
 }
@@ -460,7 +491,7 @@ impl Row {
         Some(match self.result.as_str() {
             "in_progress" if self.status.is_some() => {
                 let Recorded { headers, body, .. } = self.into_recorded()?;
-                Found::Value(Value { nonce: headers.get(value::MARK)?.to_str().ok()?.parse().ok()?, json: body? })
+                Found::Value(Value { nonce: headers.get(VALUE_MARK)?.to_str().ok()?.parse().ok()?, json: body? })
             }
             "in_progress" => Found::InProgress,
             "key_reused" => Found::KeyReused(self.recipe.and_then(|recipe| recipe.parse().ok())),

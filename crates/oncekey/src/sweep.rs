@@ -52,12 +52,12 @@ async fn sweep_until_idle<D: Database>(
     interval: Duration,
 ) {
     loop {
-        // Go on after a failure, and while any transaction holds a key. Otherwise the gauges would miss a stuck
+        // Go on after a failure, and while any key is held or unknown. Otherwise the gauges would miss a stuck
         // transaction, or keep an alert firing after its cause has gone.
         let needs_watching = match sweep(&database, &sql).await {
             Ok(figures) => {
                 publish(&figures);
-                figures.open_claims > 0.0
+                figures.open_claims > 0.0 || figures.unknown_records > 0.0
             }
             // Do not report a conflict. Above READ COMMITTED, it means that another process has swept the same records.
             Err(error) if error.is_conflict() => true,

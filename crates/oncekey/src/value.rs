@@ -7,16 +7,11 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::HeaderName;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::error::{Error, UsageKind};
-
-/// The recorded header that marks a value, and holds its nonce. `strip_reserved` removes it from a handler's response,
-/// so no response can be mistaken for a value.
-pub(crate) const MARK: HeaderName = HeaderName::from_static("oncekey-value");
 
 /// The shortest time for which a value is kept. If it expired with a short `ttl`, a retry would start a pending payment
 /// again.

@@ -12,15 +12,15 @@ use diesel_async::{AsyncConnection as _, AsyncPgConnection, SimpleAsyncConnectio
 use futures_util::future::join_all;
 use http::StatusCode;
 use oncekey::axum::Idempotent;
-use oncekey::{Connection, Database, IsolationLevel, Once};
+use oncekey::{Connection, Database, Error, IsolationLevel, Once, UsageKind};
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{FaultProxy, Pooler, PostgresServer, TEST_TIMEOUT};
+use oncekey_testkit::{FaultProxy, Pooler, PostgresServer, TEST_TIMEOUT, wait_until};
 use sea_orm::ConnectionTrait as _;
 use sea_orm_1::ConnectionTrait as _;
 use sqlx_0_8::Connection as _;
 
-use crate::fixture::{Driver, Shop, post};
-use crate::run_then::{created, send_then};
+use crate::fixture::{Driver, Log, Shop, post};
+use crate::run_then::{created, never, send_then};
 use crate::steps::{Table, handle, send};
 
 macro_rules! suite {
@@ -32,6 +32,8 @@ macro_rules! suite {
                 responses_and_failures_have_the_results_of_fastapi,
                 concurrent_duplicates_execute_once,
                 transaction_of_a_service_becomes_a_savepoint,
+                ended_transaction_blocks_the_key_until_it_is_resolved,
+                long_wait_for_a_connection_is_explained,
                 future_can_be_dropped_at_each_statement,
                 cancelled_requests_keep_their_places_in_the_pool,
                 isolation_level_can_be_chosen,
@@ -109,6 +111,40 @@ async fn transaction_of_a_service_becomes_a_savepoint<D: Driver>() {
     assert_eq!(shop.entries("k").await, 0);
     assert_eq!(send(&once, "k", "service a, nested b").await.status, 201);
     assert_eq!(shop.entries("k").await, 1);
+}
+
+async fn ended_transaction_blocks_the_key_until_it_is_resolved<D: Driver>() {
+    const STEPS: &str = "insert lost, sql ROLLBACK, insert kept";
+    // The first level reserves a key, and the second claims it.
+    for level in [IsolationLevel::ReadCommitted, IsolationLevel::Serializable] {
+        let (shop, once) = open::<D>(1).await;
+        let once = once.isolation_level(level);
+        for expected in ["500", "504 outcome-unknown"] {
+            assert_eq!(send(&once, "run", STEPS).await.summary(), expected);
+            assert_eq!(send_then(&once, "then", STEPS, never).await.summary(), expected);
+        }
+        let consume = |sql| Box::pin(once.run("billing", 7, (), async move |tx| Ok(D::execute(tx, sql).await)));
+        for expected in [UsageKind::TransactionEnded, UsageKind::OutcomeUnknown] {
+            assert!(matches!(consume("ROLLBACK").await, Err(Error::Usage { kind, .. }) if kind == expected));
+        }
+        assert_eq!((shop.entries("run").await, shop.entries("then").await), (1, 1));
+
+        let resolve = "oncekey.list_unknown() WHERE oncekey.resolve(operation_id, claim_no, 'failed', 'undone', 'ada')";
+        assert_eq!(shop.count(resolve).await, 3);
+        assert!(consume("SELECT").await.unwrap());
+    }
+}
+
+async fn long_wait_for_a_connection_is_explained<D: Driver>() {
+    let shop = Shop::open().await;
+    let pool = D::pool(&shop.url(), 1).await;
+    let (held, once, log) = (pool.begin().await.unwrap(), Once::new(pool), Log::capture());
+    let (answer, ()) = tokio::join!(send(&once, "k", "insert a"), async {
+        wait_until("a warning", async || (log.count("drop any connection before calling `run`") > 0).then_some(()))
+            .await;
+        drop(held);
+    });
+    assert_eq!(answer.status, 201);
 }
 
 /// Returns a pool of one connection through a proxy on this thread. No answer of the server can arrive before a future

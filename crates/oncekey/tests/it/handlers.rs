@@ -9,7 +9,7 @@ use http::request::Parts;
 use oncekey::axum::Idempotent;
 use oncekey::{IsolationLevel, Once};
 use sqlx::postgres::PgPoolOptions;
-use sqlx::{PgConnection, PgPool};
+use sqlx::{Connection as _, PgConnection, PgPool};
 use tower::ServiceExt as _;
 
 use crate::fixture::{Answer, Driver as _, Log, Shop};
@@ -52,7 +52,7 @@ async fn authentication_runs_before_each_replay() {
         assert_eq!(call(&router, "/", token, "k", r#""a""#).await.summary(), expected);
     }
     assert_eq!(shop.entries("a").await, 1);
-    assert_eq!((log.count("Idempotent {"), log.count("first-secret")), (2, 0));
+    assert_eq!((log.count("Idempotent {"), log.count("first-secret"), log.count(r#""a""#)), (2, 0, 0));
 }
 
 #[tokio::test]
@@ -171,4 +171,43 @@ async fn rolled_back_writes_of_a_returned_error_are_reported_once() {
         crate::steps::send(&once, &number.to_string(), steps).await;
         assert_eq!(log.count("`Oncekey-Outcome: completed`"), warnings, "{steps}");
     }
+}
+
+#[tokio::test]
+async fn begin_after_an_ignored_error_repeats_no_rows() {
+    async fn import(State(once): App, request: Idempotent<Json<u8>>) -> Response {
+        let run = request.run(&once, 7, async |tx, Json(failing_row)| {
+            for row in 0..5 {
+                if row == failing_row {
+                    PgPool::execute(tx, "INSERT INTO taken VALUES ('taken')").await;
+                }
+                let Ok(mut nested) = tx.begin().await else { continue };
+                _ = insert(&mut nested, &failing_row.to_string()).await?;
+                nested.commit().await.unwrap();
+            }
+            Ok::<_, StatusCode>(StatusCode::CREATED)
+        });
+        run.await
+    }
+    let (shop, log) = (Shop::open().await, Log::capture());
+    let router = Router::new().route("/", routing::post(import)).with_state(shop.once().await);
+    for (failing_row, rows, retry) in [("1", 2, "504 outcome-unknown"), ("4", 0, "500")] {
+        let first = call(&router, "/", "", failing_row, failing_row).await;
+        assert_eq!(call(&router, "/", "", failing_row, failing_row).await.summary(), retry);
+        assert!(first.status == 500 && first.text().contains("ignored a database error"), "{first:?}");
+        assert_eq!(shop.entries(failing_row).await, rows);
+    }
+    assert_eq!((log.count("its key is blocked"), log.count("used no table")), (1, 0));
+}
+
+#[tokio::test]
+async fn body_that_middleware_has_taken_is_reported() {
+    let handler =
+        async |State(once): App, request: Idempotent| request.run(&once, 7, async |tx, _| insert(tx, "a").await).await;
+    let take_body = middleware::map_request(async |request: Request| request.map(|_| axum::body::Body::empty()));
+    let router = Router::new().route("/", routing::post(handler)).layer(take_body);
+    let request = Request::post("/").header("idempotency-key", "k").header("content-length", 1).body("7".to_owned());
+    let response = router.with_state(Shop::open().await.once().await).oneshot(request.unwrap()).await;
+    let answer = Answer::read(response.unwrap()).await;
+    assert!(answer.status == 500 && answer.text().contains("put the body back"), "{answer:?}");
 }

@@ -24,7 +24,13 @@ async fn library_follows_the_table_of_retries() {
             let runs = shop.count(RUNS).await;
             let retry = send(&once, &key, &steps).await;
             let has_run = shop.count(RUNS).await > runs;
-            assert_eq!(Retry::observe(has_run, &retry.headers), Some(case.safe_to_repeat), "{steps}");
+            // The table's first note makes an exception for an `Err` with a 2xx.
+            let expected = if matches!((verb, case.status), ("raise", Some(200..300))) {
+                Retry::Runs
+            } else {
+                case.safe_to_repeat
+            };
+            assert_eq!(Retry::observe(has_run, &retry.headers), Some(expected), "{steps}");
         }
     }
 }

@@ -111,6 +111,7 @@ struct Case {
     problem: Option<String>,
     commits: bool,
     retry: String,
+    retry_in_rust: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -127,7 +128,7 @@ impl Table {
     /// Checks each case, and that the same responses commit without a key. `send` takes a key and a script.
     pub(crate) async fn check(&self, shop: &Shop, send: impl AsyncFn(&str, String) -> Answer) {
         shop.execute(&self.setup).await;
-        for (number, Case { steps, status, problem, commits, retry }) in self.cases.iter().enumerate() {
+        for (number, Case { steps, status, problem, commits, retry, retry_in_rust }) in self.cases.iter().enumerate() {
             let key = format!("case-{number}");
             let script = |tag: &str| format!("{tag}\ninsert a, {steps}");
             let first = send(&key, script(&key)).await;
@@ -136,11 +137,12 @@ impl Table {
             assert_eq!(shop.entries(&key).await, i64::from(*commits), "{steps}");
 
             let second = send(&key, script(&key)).await;
-            match retry.as_str() {
+            match retry_in_rust.as_ref().unwrap_or(retry).as_str() {
                 "replay" => {
                     assert_eq!((second.summary(), second.body), (format!("{status} replay"), first.body), "{steps}");
                 }
                 "runs" => assert_eq!(second.summary(), first.summary(), "{steps}"),
+                "blocked" => assert_eq!(second.summary(), "504 outcome-unknown", "{steps}"),
                 problem => assert_eq!(second.summary(), format!("409 {problem}"), "{steps}"),
             }
             assert_eq!(shop.entries(&key).await, i64::from(*commits), "{steps}");
@@ -148,7 +150,8 @@ impl Table {
             // Only a claim keeps a raw COMMIT from committing.
             if !steps.contains("COMMIT") {
                 let tag = format!("no-key-{number}");
-                assert_eq!(send("", script(&tag)).await.header("oncekey-outcome"), None, "{steps}");
+                let answer = send("", script(&tag)).await;
+                assert_eq!((answer.status < 400, answer.header("oncekey-outcome")), (*status < 400, None), "{steps}");
                 assert_eq!(shop.entries(&tag).await, i64::from(*commits), "without a key: {steps}");
             }
         }

@@ -130,6 +130,16 @@ async fn gauge_follows_a_stuck_transaction_without_further_requests() {
 }
 
 #[tokio::test]
+async fn gauge_follows_an_unknown_outcome_without_further_requests() {
+    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    let once = shop.once().await.sweep_interval(Duration::from_millis(10));
+    send(&once, "k", "sql ROLLBACK").await;
+    metrics.wait_for("oncekey_records unknown", 1.0).await;
+    shop.execute("DELETE FROM oncekey.idempotency_keys").await;
+    metrics.wait_for("oncekey_records unknown", 0.0).await;
+}
+
+#[tokio::test]
 async fn sweeps_outlast_an_outage_and_stop_when_idle() {
     let (shop, metrics) = (Shop::without_schema().await, Metrics::capture());
     let once = shop.once().await.sweep_interval(Duration::from_millis(10));
