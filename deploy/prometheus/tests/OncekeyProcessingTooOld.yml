@@ -29,3 +29,18 @@ tests:
       - eval_time: 12m
         alertname: OncekeyProcessingTooOld
         exp_alerts: []
+  - name: fires for the oldest pending row of an application
+    interval: 1m
+    input_series:
+      - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
+        values: '0x20'
+      - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464", table="payments"}'
+        values: '0+60x20'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: OncekeyProcessingTooOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: oncekey}
+            exp_annotations:
+              summary: "An operation has been executing for 7m 0s."
+              runbook: docs/operations/runbooks.md#oncekeyprocessingtooold

@@ -108,6 +108,7 @@ impl Payments {
             tracing::error!(%id, "the payment is too old to send again; look it up at the provider, and set its status");
             return Ok(payment);
         }
+        // Send only what the row holds. A provider refuses a key whose parameters have changed.
         let (status, charge) = match self.provider.charge(id, payment.amount, &payment.card).await {
             Ok(Decision::Charged(charge)) => ("paid", Some(charge)),
             Ok(Decision::Declined) => ("declined", None),
@@ -128,10 +129,22 @@ impl Payments {
     pub(crate) async fn finish_abandoned(self, interval: Duration) {
         loop {
             tokio::time::sleep(interval).await;
+            if let Err(error) = self.publish_oldest_age().await {
+                tracing::error!(%error, "cannot measure the pending payments");
+            }
             if let Err(error) = self.finish_batch(interval).await {
                 tracing::error!(%error, "cannot finish the pending payments");
             }
         }
+    }
+
+    /// Publishes the age of the oldest pending payment, for the alert `OncekeyProcessingTooOld`. The label keeps it
+    /// apart from the library's own series, which would overwrite it.
+    async fn publish_oldest_age(&self) -> sqlx::Result<()> {
+        let select = "SELECT date_part('epoch', now() - min(created_at)) FROM payments WHERE status = 'pending'";
+        let seconds: Option<f64> = sqlx::query_scalar(select).fetch_one(&self.pool).await?;
+        metrics::gauge!("oncekey_processing_oldest_age_seconds", "table" => "payments").set(seconds.unwrap_or(0.0));
+        Ok(())
     }
 
     async fn finish_batch(&self, interval: Duration) -> sqlx::Result<()> {

@@ -29,6 +29,11 @@ struct Charge {
     id: String,
 }
 
+#[derive(Deserialize)]
+struct Refusal {
+    error: String,
+}
+
 impl Provider {
     pub(crate) fn new(url: &str, timeout: Duration) -> Result<Self, reqwest::Error> {
         let client = reqwest::Client::builder().timeout(timeout).build()?;
@@ -47,6 +52,14 @@ impl Provider {
                 Ok(Decision::Charged(serde_json::from_slice::<Charge>(&response.bytes().await?)?.id))
             }
             StatusCode::PAYMENT_REQUIRED => Ok(Decision::Declined),
+            // Treat only the errors that rule out a charge as final. Another 400, such as the one for a key with changed
+            // parameters, can follow a charge.
+            StatusCode::BAD_REQUEST => {
+                match serde_json::from_slice::<Refusal>(&response.bytes().await?)?.error.as_str() {
+                    "invalid_card" => Ok(Decision::Declined),
+                    error => Err(format!("the provider answered 400: {error}").into()),
+                }
+            }
             status => Err(format!("the provider answered {status}").into()),
         }
     }

@@ -9,6 +9,7 @@ mod drivers;
 mod duplicates;
 mod faults;
 mod fixture;
+mod guides;
 mod handlers;
 mod requests;
 mod retries;

@@ -59,6 +59,7 @@ async fn charge(State(provider): State<Provider>, headers: HeaderMap, Json(order
     match card.as_str() {
         "hangs" => std::future::pending().await,
         "fails" | "declined-later" => error(StatusCode::INTERNAL_SERVER_ERROR, "internal error"),
+        "changed" => error(StatusCode::BAD_REQUEST, "key used with other parameters"),
         "busy" => key_in_use,
         _ => result,
     }
@@ -81,6 +82,9 @@ impl Provider {
 
 impl Ledger {
     fn charge(&mut self, card: &str, mut order: Value) -> Answer {
+        if card == "invalid" {
+            return error(StatusCode::BAD_REQUEST, "invalid_card");
+        }
         if card.starts_with("declined") {
             return error(StatusCode::PAYMENT_REQUIRED, "card declined");
         }

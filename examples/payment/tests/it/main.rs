@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::process::Command;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Client, FaultProxy, Process, TestRequest, TestResponse, wait_until};
+use oncekey_testkit::{Client, FaultProxy, Process, TestRequest, TestResponse, docs, wait_until};
 use oncekey_verify::{Status, Verifier};
 use sqlx::PgPool;
 
@@ -108,9 +108,13 @@ async fn only_a_decision_of_the_provider_ends_a_payment() {
     let fixture = Fixture::new().await;
     let (_process, address) = fixture.start(&[]).await;
     let (_impatient, impatient) = fixture.start(&[("PROVIDER_TIMEOUT_MS", "500")]).await;
-    for (card, status, polled) in
-        [("hangs", 201, 200), ("fails", 201, 200), ("busy", 201, 200), ("declined-later", 402, 402)]
-    {
+    for (card, status, polled) in [
+        ("hangs", 201, 200),
+        ("fails", 201, 200),
+        ("busy", 201, 200),
+        ("changed", 201, 200),
+        ("declined-later", 402, 402),
+    ] {
         let accepted = pay(if card == "hangs" { impatient } else { address }, card).await;
         assert_eq!((accepted.status.as_u16(), poll(address, "acc-1", &accepted).await), (202, 202), "{card}");
         fixture.wait_for_charge().await;
@@ -122,7 +126,7 @@ async fn only_a_decision_of_the_provider_ends_a_payment() {
         assert_eq!((poll(address, "acc-1", &accepted).await, poll(address, "acc-2", &accepted).await), (polled, 404));
     }
     assert_eq!(Client::new(address).call(&payment("invalid", 0, "visa")).await.unwrap().status, 422);
-    fixture.assert_paid(3).await;
+    fixture.assert_paid(4).await;
 }
 
 #[tokio::test]
@@ -139,6 +143,48 @@ async fn payment_that_the_provider_may_have_forgotten_is_reported_instead_of_sen
     sqlx::query("UPDATE payments SET status = 'paid', charge = 'ch_1'").execute(&fixture.pool).await.unwrap();
     assert_eq!(pay(address, "fails").await.status, 201);
     fixture.assert_paid(1).await;
+}
+
+#[tokio::test]
+async fn invalid_card_is_a_final_refusal() {
+    let fixture = Fixture::new().await;
+    let (_process, address) = fixture.start(&[]).await;
+    for is_replay in [false, true] {
+        let response = pay(address, "invalid").await;
+        assert_eq!((response.status.as_u16(), response.is_replay()), (402, is_replay));
+    }
+    fixture.assert_paid(0).await;
+}
+
+#[tokio::test]
+async fn age_of_the_oldest_pending_payment_is_published() {
+    const SERIES: &str = r#"oncekey_processing_oldest_age_seconds{table="payments"}"#;
+    let fixture = Fixture::new().await;
+    let (_process, address) = fixture.start(WITH_TASK).await;
+    for (change, expected) in [
+        (
+            "INSERT INTO payments (account, amount, card, created_at) VALUES ('a', 1, 'visa', now() - interval '24 hours')",
+            86_400.0..90_000.0,
+        ),
+        ("UPDATE payments SET status = 'declined'", 0.0..1.0),
+    ] {
+        sqlx::query(change).execute(&fixture.pool).await.unwrap();
+        let is_published = async || {
+            let metrics = Client::new(address).call(&TestRequest::get("/metrics")).await.unwrap();
+            assert_eq!(metrics.status, 200);
+            let age = str::from_utf8(&metrics.body).unwrap().lines().find_map(|line| line.strip_prefix(SERIES))?;
+            expected.contains(&age.trim().parse::<f64>().unwrap()).then_some(())
+        };
+        wait_until(change, is_published).await;
+    }
+}
+
+#[test]
+fn guide_prints_the_real_functions() {
+    let source = [include_str!("../../src/api.rs"), include_str!("../../src/payments.rs")].concat();
+    for heading in ["Work after the commit", "Charge a card", "Watch the pending payments"] {
+        docs::assert_rust_is_from(&source, "docs/library/README.md", heading);
+    }
 }
 
 #[tokio::test]

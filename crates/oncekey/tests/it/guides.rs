@@ -1,0 +1,202 @@
+//! Runs the Rust samples of the guides. Where a guide warns of a mistake, that mistake is the control.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{FromRequest as _, State};
+use axum::response::{IntoResponse, Response};
+use futures_util::future::join_all;
+use http::{HeaderMap, StatusCode};
+use oncekey::Once;
+use oncekey::axum::Idempotent;
+use oncekey_testkit::docs::assert_rust_is_from;
+use sqlx::{Connection as _, PgConnection, PgPool};
+use tokio::sync::Mutex;
+
+use crate::fixture::{Answer, Driver as _, Shop, post};
+use crate::steps::send;
+
+#[test]
+fn guides_print_these_samples() {
+    for (page, heading) in [
+        ("docs/guides/one-transaction.md", "Commits"),
+        ("docs/guides/one-transaction.md", "Caught errors"),
+        ("docs/guides/one-transaction.md", "Locks"),
+        ("docs/library/README.md", "Webhooks"),
+        ("docs/library/drivers.md", "Give the pool a timeout"),
+    ] {
+        assert_rust_is_from(include_str!("guides.rs"), page, heading);
+    }
+}
+
+/// An application's error type, which turns every unexpected error into a 500.
+#[derive(Debug, PartialEq)]
+struct ApiError(StatusCode);
+
+impl<E: std::error::Error> From<E> for ApiError {
+    fn from(_: E) -> Self {
+        Self(StatusCode::INTERNAL_SERVER_ERROR)
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        self.0.into_response()
+    }
+}
+
+async fn open() -> (Shop, Once<PgPool>) {
+    let shop = Shop::open().await;
+    let tables = "CREATE TABLE orders (item text); CREATE TABLE labels (name text UNIQUE);
+        CREATE TABLE products (id bigint, sold int); CREATE TABLE wallets AS SELECT 1 AS credits";
+    shop.execute(tables).await;
+    let once = shop.once().await;
+    (shop, once)
+}
+
+async fn request(key: &str) -> Idempotent {
+    Idempotent::from_request(post(key, ""), &()).await.unwrap()
+}
+
+async fn create_order(db: &mut PgConnection, item: &str) -> sqlx::Result<()> {
+    let mut tx = db.begin().await?; // This was `pool.begin()`. Inside `run`, it is a savepoint.
+    sqlx::query("INSERT INTO orders (item) VALUES ($1)").bind(item).execute(&mut *tx).await?;
+    tx.commit().await
+}
+
+#[tokio::test]
+async fn service_commits_by_itself_only_outside_run() {
+    let (shop, once) = open().await;
+    create_order(&mut PgConnection::connect(&shop.url()).await.unwrap(), "tea").await.unwrap();
+    for (status, orders) in [(StatusCode::CONFLICT, 1), (StatusCode::CREATED, 2)] {
+        let run = request(status.as_str()).await.run(&once, 7, async |tx, _| {
+            create_order(tx, "tea").await?;
+            Ok::<_, ApiError>(status)
+        });
+        assert_eq!((run.await.status(), shop.count("orders").await), (status, orders));
+    }
+}
+
+async fn add_label(tx: &mut PgConnection, name: &str) -> sqlx::Result<()> {
+    let mut savepoint = tx.begin().await?;
+    match sqlx::query("INSERT INTO labels (name) VALUES ($1)").bind(name).execute(&mut *savepoint).await {
+        Ok(_) => savepoint.commit().await,
+        Err(sqlx::Error::Database(error)) if error.is_unique_violation() => savepoint.rollback().await,
+        Err(error) => Err(error),
+    }
+}
+
+#[tokio::test]
+async fn savepoint_keeps_the_rows_before_a_failed_write() {
+    let (shop, once) = open().await;
+    shop.execute("INSERT INTO labels VALUES ('gift')").await;
+    for (variant, orders) in [("control", 0), ("savepoint", 1)] {
+        let run = request(variant).await.run(&once, 7, async |tx, _| {
+            create_order(tx, "tea").await?;
+            match variant {
+                "savepoint" => add_label(tx, "gift").await?,
+                _ => _ = PgPool::execute(tx, "INSERT INTO labels VALUES ('gift')").await,
+            }
+            Ok::<_, ApiError>((StatusCode::PAYMENT_REQUIRED, [("Oncekey-Outcome", "completed")]))
+        });
+        assert_eq!((run.await.status().as_u16(), shop.count("orders").await), (402, orders), "{variant}");
+    }
+}
+
+/// Spends a credit if there is one. It reads and then writes, so its callers must hold a lock.
+async fn debit_wallet(tx: &mut PgConnection) -> Result<Json<bool>, ApiError> {
+    let select = sqlx::query_scalar("SELECT credits > (SELECT count(*) FROM orders) FROM wallets");
+    let has_credit = select.fetch_one(&mut *tx).await?;
+    if has_credit {
+        create_order(tx, "tea").await?;
+    }
+    Ok(Json(has_credit))
+}
+
+async fn spend_credit(once: &Once<PgPool>, mutex: &Mutex<()>, account: i64, request: Idempotent) -> Response {
+    let _guard = mutex.lock().await; // Outside `run`, so that it is held until after the commit.
+    request.run(once, account, async |tx, _| debit_wallet(tx).await).await
+}
+
+#[tokio::test]
+async fn mutex_outside_run_spends_a_credit_once() {
+    let ((shop, once), mutex) = (open().await, Mutex::new(()));
+    let spend = async |key: u8| spend_credit(&once, &mutex, 7, request(&key.to_string()).await).await.status();
+    assert_eq!(join_all((0..20).map(spend)).await, [StatusCode::OK; 20]);
+    assert_eq!(shop.count("orders").await, 1);
+}
+
+#[tokio::test]
+async fn control_mutex_inside_run_spends_a_credit_twice() {
+    let ((shop, once), mutex, before_commit) = (open().await, Mutex::new(()), tokio::sync::Barrier::new(2));
+    let spend = async |key| {
+        let run = request(key).await.run(&once, 7, async |tx, _| {
+            let guard = mutex.lock().await;
+            let result = debit_wallet(tx).await;
+            drop(guard);
+            before_commit.wait().await;
+            result
+        });
+        run.await
+    };
+    join_all(["a", "b"].map(spend)).await;
+    assert_eq!(shop.count("orders").await, 2);
+}
+
+#[derive(serde::Deserialize)]
+struct Event {
+    id: String,
+    product: i64,
+}
+
+fn verify_signature(headers: &HeaderMap, _body: &[u8]) -> Result<(), ApiError> {
+    if headers.contains_key("signature") { Ok(()) } else { Err(ApiError(StatusCode::UNAUTHORIZED)) }
+}
+
+fn once_for_webhooks(pool: PgPool) -> Once<PgPool> {
+    Once::new(pool).ttl(Duration::from_hours(45 * 24)) // Longer than any redelivery, including a manual one.
+}
+
+async fn webhook(State(once): State<Once<PgPool>>, headers: HeaderMap, body: Bytes) -> Result<(), ApiError> {
+    verify_signature(&headers, &body)?; // Do this first, or a stranger could use up an event's ID.
+    let event: Event = serde_json::from_slice(&body)?;
+    // The payload is the constant `()`, because the body of a redelivery can differ.
+    once.run("shop-events", &event.id, (), async |tx| {
+        let update = sqlx::query("UPDATE products SET sold = sold + 1 WHERE id = $1").bind(event.product);
+        match update.execute(tx).await?.rows_affected() {
+            0 => Err(ApiError(StatusCode::SERVICE_UNAVAILABLE)), // The event is early. `Err` frees its key.
+            _ => Ok(()),
+        }
+    })
+    .await
+}
+
+#[tokio::test]
+async fn early_webhook_is_applied_once_by_its_redeliveries() {
+    let (shop, _) = open().await;
+    let once = once_for_webhooks(PgPool::pool(&shop.url(), 1).await);
+    let signed = HeaderMap::from_iter([("signature".parse().unwrap(), "valid".parse().unwrap())]);
+    let deliver = async |headers: &HeaderMap, attempt: u8| {
+        let body = format!(r#"{{"id": "event-1", "product": 7, "attempt": {attempt}}}"#);
+        Answer::read(webhook(State(once.clone()), headers.clone(), body.into()).await.into_response()).await.status
+    };
+    assert_eq!((deliver(&HeaderMap::new(), 0).await, deliver(&signed, 1).await), (401, 503));
+    shop.execute("INSERT INTO products VALUES (7, 0)").await;
+    assert_eq!((deliver(&signed, 2).await, deliver(&signed, 3).await), (200, 200));
+    assert_eq!(shop.count("products WHERE sold = 1").await, 1);
+}
+
+#[tokio::test]
+async fn deadpool_with_a_timeout_answers_instead_of_hanging() -> Result<(), ApiError> {
+    use deadpool_postgres::{Manager, Pool, Runtime};
+
+    let manager = Manager::new(Shop::open().await.url().parse()?, tokio_postgres::NoTls);
+    let pool = Pool::builder(manager).runtime(Runtime::Tokio1).wait_timeout(Some(Duration::from_secs(5))).build()?;
+    let once = Once::new(pool.clone());
+
+    pool.resize(1);
+    let _held = pool.get().await?;
+    assert_eq!(send(&once, "k", "insert a").await.summary(), "503 store-unavailable");
+    Ok(())
+}
