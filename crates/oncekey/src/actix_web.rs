@@ -22,7 +22,7 @@ use crate::database::{Connection, Database};
 use crate::error::{Error, UsageKind};
 use crate::once::Once;
 use crate::reply::{FrameworkResponse, Reply};
-use crate::request::{Request, Substitute};
+use crate::request::{OwnResponse, Request};
 use crate::scope::{self, Scope};
 
 /// A request that takes effect once for each `Idempotency-Key`. It wraps the extractor of the body, such as
@@ -94,7 +94,7 @@ impl<T> Idempotent<T> {
         let respond = |result: Result<R, E>| result.respond_to(&self.original).map_into_boxed_body();
         match attempt(once, self.request, self.body, scope).await {
             Ok(mut attempt) => attempt.run(self.payload, handler, respond).await.unwrap_or_else(to_actix),
-            Err(substitute) => to_actix(substitute),
+            Err(response) => to_actix(response),
         }
     }
 
@@ -152,7 +152,7 @@ impl<T> Idempotent<T> {
         let respond = |result: Result<R, E>| result.respond_to(&self.original).map_into_boxed_body();
         match attempt(once, self.request, self.body, scope).await {
             Ok(mut attempt) => attempt.run_then(self.payload, first, second, respond).await.unwrap_or_else(to_actix),
-            Err(substitute) => to_actix(substitute),
+            Err(response) => to_actix(response),
         }
     }
 }
@@ -163,7 +163,7 @@ async fn attempt<D: Database>(
     mut request: Request,
     body: BodyCopy,
     scope: impl Scope,
-) -> Result<Attempt<'_, D>, Substitute> {
+) -> Result<Attempt<'_, D>, OwnResponse> {
     let body = body.finish(once.settings.max_request_size).await;
     request.body = body.ok_or_else(|| request.reject(&Problem::body_incomplete("the body ended early")))?;
     Attempt::new(once, request, scope::encode(scope))
@@ -249,8 +249,8 @@ impl<T> fmt::Debug for Idempotent<T> {
 // actix-web uses version 0.2 of the crate `http`, and oncekey version 1. The rest converts between them.
 
 #[expect(clippy::boxed_local, reason = "every caller has the box")]
-fn to_actix(substitute: Substitute) -> HttpResponse {
-    let (head, body) = substitute.into_parts();
+fn to_actix(response: OwnResponse) -> HttpResponse {
+    let (head, body) = response.into_parts();
     let status = StatusCode::from_u16(head.status.as_u16()).expect("both versions allow the same statuses");
     let mut response = HttpResponse::with_body(status, body.boxed());
     *response.headers_mut() = to_actix_headers(&head.headers);

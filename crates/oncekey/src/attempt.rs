@@ -25,19 +25,19 @@ use crate::milestones::Milestone;
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::reply::{FrameworkResponse, Reply};
-use crate::request::{Request, Substitute, internal_error};
+use crate::request::{OwnResponse, Request, internal_error};
 use crate::settings::KEY_HEADER;
 use crate::settle::{Decision, is_final, settle};
-use crate::sql::{Content, NewRecord, Recorded, Replacement, Statements, TableUse};
+use crate::sql::{NewRecord, RecordKind, Recorded, Replacement, Statements, TableUse};
 use crate::telemetry::{self, Activity};
-use crate::value::{self, Value};
+use crate::value::{self, StoredValue};
 
 /// The result of a step that claims the key.
 enum Claim<T> {
     /// This request got the key, and the step has this result.
     Won(T),
     /// An earlier call of `run_then` has committed this value for the key.
-    FoundValue(Value),
+    FoundValue(StoredValue),
 }
 
 /// One request on its way through `run` or `run_then`. The error of each step is the response to send instead of the
@@ -55,7 +55,7 @@ pub(crate) struct Attempt<'a, D> {
 
 impl<'a, D: Database> Attempt<'a, D> {
     /// Finds the request's key. `scope` is from [`crate::scope::encode`].
-    pub(crate) fn new(once: &'a Once<D>, request: Request, scope: Option<String>) -> Result<Self, Substitute> {
+    pub(crate) fn new(once: &'a Once<D>, request: Request, scope: Option<String>) -> Result<Self, OwnResponse> {
         if once.shared.milestones.reach(&request.route, &request.method, Milestone::MetricsDeclared) {
             telemetry::declare_route(&request.route);
         }
@@ -73,8 +73,8 @@ impl<'a, D: Database> Attempt<'a, D> {
         payload: T,
         handler: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<R, E>,
         respond: impl Fn(Result<R, E>) -> F,
-    ) -> Result<F, Substitute> {
-        if let Claim::Won(mut transaction) = self.begin(Content::Response).await? {
+    ) -> Result<F, OwnResponse> {
+        if let Claim::Won(mut transaction) = self.begin(RecordKind::Response).await? {
             // The block keeps `R` and `E` from living across an await, which would require them to be `Send`.
             let (is_ok, response) = {
                 let result = handler(&mut transaction, payload).await;
@@ -95,8 +95,8 @@ impl<'a, D: Database> Attempt<'a, D> {
         first: impl AsyncFnOnce(&mut Connection<D>, T) -> Result<V, E>,
         second: impl AsyncFnOnce(V) -> Result<R, E>,
         respond: impl Fn(Result<R, E>) -> F,
-    ) -> Result<F, Substitute> {
-        let Value { nonce, json } = match self.begin(Content::Value).await? {
+    ) -> Result<F, OwnResponse> {
+        let StoredValue { nonce, json } = match self.begin(RecordKind::Value).await? {
             Claim::FoundValue(value) => value,
             Claim::Won(mut transaction) => {
                 // Convert `V` and `E` at once. If they lived across an await, they would have to be `Send`.
@@ -107,7 +107,7 @@ impl<'a, D: Database> Attempt<'a, D> {
                 match result {
                     Ok(json) => {
                         let json = json.map_err(|error| self.fail(&error, None))?;
-                        self.commit_value(transaction, Value::new(json)).await?
+                        self.commit_value(transaction, StoredValue::new(json)).await?
                     }
                     Err(response) => match self.finish(transaction, response, false).await? {
                         Claim::Won(response) => return Ok(response),
@@ -128,9 +128,9 @@ impl<'a, D: Database> Attempt<'a, D> {
     }
 
     /// Returns the transaction in which the handler runs.
-    async fn begin(&mut self, content: Content) -> Result<Claim<D::Transaction>, Substitute> {
+    async fn begin(&mut self, kind: RecordKind) -> Result<Claim<D::Transaction>, OwnResponse> {
         let started = Instant::now();
-        let claim = self.claim(content).await?;
+        let claim = self.claim(kind).await?;
         self.overhead += started.elapsed();
         if let Claim::Won(_) = claim {
             self.start_execution();
@@ -145,11 +145,11 @@ impl<'a, D: Database> Attempt<'a, D> {
     }
 
     /// Begins a transaction that holds the key, if the request has one.
-    async fn claim(&mut self, content: Content) -> Result<Claim<D::Transaction>, Substitute> {
+    async fn claim(&mut self, kind: RecordKind) -> Result<Claim<D::Transaction>, OwnResponse> {
         let Once { database, settings, sql, .. } = self.once;
         let result = match (&mut self.operation, self.request.decode_body(settings)) {
             (None, _) => sql.begin(database).await.map(ClaimOutcome::Granted),
-            (Some(operation), Ok(body)) => operation.claim(&self.request.parts(&body), content).await,
+            (Some(operation), Ok(body)) => operation.claim(&self.request.parts(&body), kind).await,
             (Some(_), Err(problem)) => return Err(self.reject(problem)),
         };
         match result {
@@ -167,7 +167,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         transaction: D::Transaction,
         response: F,
         is_ok: bool,
-    ) -> Result<Claim<F>, Substitute> {
+    ) -> Result<Claim<F>, OwnResponse> {
         let (response, reply) = self.read(response, is_ok).await?;
         let started = Instant::now();
         let claim = self.end_transaction(transaction, &reply).await?;
@@ -179,7 +179,7 @@ impl<'a, D: Database> Attempt<'a, D> {
     }
 
     /// Reads the handler's response, which ends the execution.
-    async fn read<F: FrameworkResponse>(&mut self, response: F, is_ok: bool) -> Result<(F, Reply), Substitute> {
+    async fn read<F: FrameworkResponse>(&mut self, response: F, is_ok: bool) -> Result<(F, Reply), OwnResponse> {
         let result = response.read(is_ok, self.once.settings.recording.max_response_size).await;
         self.execution = None;
         result.map_err(|error| self.fail(&error, None))
@@ -199,7 +199,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         &mut self,
         mut transaction: D::Transaction,
         reply: &Reply,
-    ) -> Result<Claim<()>, Substitute> {
+    ) -> Result<Claim<()>, OwnResponse> {
         let policy = &self.once.settings.recording;
         let decision = settle(policy, reply.status, &reply.headers, reply.is_ok);
         let decision = decision.map_err(|error| self.fail(&error, None))?;
@@ -220,7 +220,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         }
         // Claim the key again to record the error, because the rollback has freed it. If a duplicate has taken the key
         // since, this request gets the duplicate's outcome, so that one key never has two.
-        match self.claim(Content::Response).await? {
+        match self.claim(RecordKind::Response).await? {
             Claim::Won(transaction) => {
                 let result = self.record_and_commit(transaction, &reply.to_record(policy)).await;
                 result.map(Claim::Won).map_err(|error| self.fail_to_commit(&error))
@@ -259,7 +259,11 @@ impl<'a, D: Database> Attempt<'a, D> {
     }
 
     /// Commits the first closure's writes together with its value.
-    async fn commit_value(&mut self, transaction: D::Transaction, value: Value) -> Result<Value, Substitute> {
+    async fn commit_value(
+        &mut self,
+        transaction: D::Transaction,
+        value: StoredValue,
+    ) -> Result<StoredValue, OwnResponse> {
         let started = Instant::now();
         let result = self.commit(transaction, &NewRecord::of_value(&value)).await;
         result.map_err(|error| self.fail_to_commit(&error))?;
@@ -273,7 +277,7 @@ impl<'a, D: Database> Attempt<'a, D> {
 
     /// Replaces the value with the second closure's response, if that is final. Fails only with the response of another
     /// attempt that was first.
-    async fn record_if_final(&mut self, nonce: Uuid, reply: &Reply) -> Result<(), Substitute> {
+    async fn record_if_final(&mut self, nonce: Uuid, reply: &Reply) -> Result<(), OwnResponse> {
         let Some(operation) = &mut self.operation else { return Ok(()) };
         let policy = &self.once.settings.recording;
         if !is_final(policy, reply.status, &reply.headers, reply.is_ok) {
@@ -323,7 +327,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         }
     }
 
-    fn replay(&mut self, recorded: Recorded) -> Substitute {
+    fn replay(&mut self, recorded: Recorded) -> OwnResponse {
         let Some(body) = recorded.body else { return self.reject(Problem::response_not_stored(recorded.status)) };
         let mut response = Response::new(body);
         *response.status_mut() = recorded.status;
@@ -333,7 +337,7 @@ impl<'a, D: Database> Attempt<'a, D> {
         response.into()
     }
 
-    fn reject(&mut self, mut problem: Problem) -> Substitute {
+    fn reject(&mut self, mut problem: Problem) -> OwnResponse {
         if let Some(operation) = &mut self.operation {
             operation.outcome = telemetry::problem_outcome(problem.code);
         }
@@ -347,7 +351,7 @@ impl<'a, D: Database> Attempt<'a, D> {
 
     /// Returns the response for a failed commit. It advises a retry only if the request has a key, because the commit
     /// may have succeeded without an answer.
-    fn fail_to_commit(&mut self, error: &Error) -> Substitute {
+    fn fail_to_commit(&mut self, error: &Error) -> OwnResponse {
         let detail = "The result of this request could not be confirmed; retry shortly with the same key.";
         let problem = self.operation.is_some().then(|| Problem::with_detail(Code::StoreUnavailable, detail));
         self.fail(error, problem)
@@ -355,7 +359,7 @@ impl<'a, D: Database> Attempt<'a, D> {
 
     /// Logs an error, and returns its response. `if_unavailable` is the problem for a database that is down, or `None`
     /// if the client must not be told to retry.
-    fn fail(&mut self, error: &Error, if_unavailable: Option<Problem>) -> Substitute {
+    fn fail(&mut self, error: &Error, if_unavailable: Option<Problem>) -> OwnResponse {
         let (route, operation) = (&self.request.route, self.operation_id().map(tracing::field::display));
         tracing::error!(%route, operation, error = %error.with_causes(), "the request's transaction failed");
         match if_unavailable {

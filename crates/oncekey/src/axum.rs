@@ -65,9 +65,9 @@ impl<T> Idempotent<T> {
     ) -> Response {
         let result = match Attempt::new(once, self.request, scope::encode(scope)) {
             Ok(mut attempt) => attempt.run(self.payload, handler, IntoResponse::into_response).await,
-            Err(substitute) => Err(substitute),
+            Err(response) => Err(response),
         };
-        result.unwrap_or_else(|substitute| substitute.map(Body::from))
+        result.unwrap_or_else(|response| response.map(Body::from))
     }
 
     /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use
@@ -123,9 +123,9 @@ impl<T> Idempotent<T> {
     ) -> Response {
         let result = match Attempt::new(once, self.request, scope::encode(scope)) {
             Ok(mut attempt) => attempt.run_then(self.payload, first, second, IntoResponse::into_response).await,
-            Err(substitute) => Err(substitute),
+            Err(response) => Err(response),
         };
-        result.unwrap_or_else(|substitute| substitute.map(Body::from))
+        result.unwrap_or_else(|response| response.map(Body::from))
     }
 }
 

@@ -16,7 +16,7 @@ use crate::error::{Error, UsageKind};
 use crate::once::Once;
 use crate::operation::{ClaimOutcome, Operation};
 use crate::scope::{self, Id, Scope};
-use crate::sql::{Content, NewRecord};
+use crate::sql::{NewRecord, RecordKind};
 use crate::value;
 
 /// The route that operators see in records and metrics.
@@ -81,7 +81,7 @@ impl<D: Database> Once<D> {
         let body = Body::unencoded(&json);
         let request = RequestParts { method: &Method::POST, path: "", query: None, headers: &headers, body: &body };
 
-        let mut transaction = match operation.claim(&request, Content::Response).await? {
+        let mut transaction = match operation.claim(&request, RecordKind::Response).await? {
             ClaimOutcome::Granted(transaction) => transaction,
             ClaimOutcome::Completed(recorded) => {
                 return Ok(value::decode(recorded.body.as_deref().unwrap_or(b"null"))?);

@@ -18,9 +18,9 @@ use uuid::Uuid;
 use crate::database::Database;
 use crate::error::{Error, UsageKind};
 use crate::once::Once;
-use crate::sql::{Content, Found, Hold, NewRecord, Origin, Recorded, Replacement};
+use crate::sql::{Hold, KeyStatus, NewRecord, Origin, RecordKind, Recorded, Replacement};
 use crate::telemetry::{self, Activity};
-use crate::value::Value;
+use crate::value::StoredValue;
 
 // A duplicate polls at growing intervals, so that a long wait causes little load.
 const FIRST_DELAY: Duration = Duration::from_millis(5);
@@ -33,7 +33,7 @@ pub(crate) enum ClaimOutcome<D: Database> {
     /// An earlier call has committed this response.
     Completed(Recorded),
     /// An earlier call has committed this value, and no final response has replaced it.
-    Value(Value),
+    Value(StoredValue),
     /// The code is `InProgress`, `Overloaded`, `KeyReused` or `OutcomeUnknown`.
     Refused(Code),
 }
@@ -59,7 +59,7 @@ impl<'a, D: Database> Operation<'a, D> {
     pub(crate) async fn claim(
         &mut self,
         request: &RequestParts<'_>,
-        content: Content,
+        kind: RecordKind,
     ) -> Result<ClaimOutcome<D>, Error> {
         let Once { database, settings, sql, shared } = self.once;
         let mut fingerprint = Fingerprint::compute(request, &settings.recipe);
@@ -67,7 +67,7 @@ impl<'a, D: Database> Operation<'a, D> {
         loop {
             let is_first = wait.is_none();
             let op = if is_first { "claim" } else { "lookup" };
-            let result = telemetry::time_store_call(op, self.try_claim(request, &fingerprint, content, is_first)).await;
+            let result = telemetry::time_store_call(op, self.try_claim(request, &fingerprint, kind, is_first)).await;
             shared.sweeper.note_claim(database, sql, settings.sweep_interval);
 
             let (transaction, found) = result.inspect_err(|_| self.outcome = "store_error")?;
@@ -79,22 +79,22 @@ impl<'a, D: Database> Operation<'a, D> {
             // standbys have the record, which a failover could otherwise undo after its replay.
             D::commit(transaction).await.map_err(Error::database::<D>)?;
             match found {
-                Found::Completed(recorded) => {
+                KeyStatus::Completed(recorded) => {
                     self.outcome = if is_first { "replayed" } else { "waited" };
                     return Ok(ClaimOutcome::Completed(recorded));
                 }
-                Found::Value(value) => {
+                KeyStatus::Value(value) => {
                     self.outcome = "failed";
                     return Ok(ClaimOutcome::Value(value));
                 }
                 // Hash the request again with the record's recipe. Otherwise a change of the settings would make a
                 // retry look like a different request (protocol rule F9).
-                Found::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
+                KeyStatus::KeyReused(Some(recipe)) if recipe != *fingerprint.recipe() => {
                     fingerprint = Fingerprint::compute(request, &recipe);
                 }
-                Found::KeyReused(_) => return Ok(self.refuse(Code::KeyReused)),
-                Found::Unknown => return Ok(self.refuse(Code::OutcomeUnknown)),
-                Found::InProgress => {
+                KeyStatus::KeyReused(_) => return Ok(self.refuse(Code::KeyReused)),
+                KeyStatus::Unknown => return Ok(self.refuse(Code::OutcomeUnknown)),
+                KeyStatus::InProgress => {
                     let time_left = settings.duplicate_wait.saturating_sub(started.elapsed());
                     if time_left.is_zero() {
                         return Ok(self.refuse(Code::InProgress));
@@ -118,9 +118,9 @@ impl<'a, D: Database> Operation<'a, D> {
         &mut self,
         request: &RequestParts<'_>,
         fingerprint: &Fingerprint,
-        content: Content,
+        kind: RecordKind,
         is_likely_new: bool,
-    ) -> Result<(D::Transaction, Option<Found>), Error> {
+    ) -> Result<(D::Transaction, Option<KeyStatus>), Error> {
         let Once { database, sql, shared, .. } = self.once;
         let mut transaction = sql.begin(database).await?;
         if shared.may_reserve.get().is_none() {
@@ -129,10 +129,10 @@ impl<'a, D: Database> Operation<'a, D> {
         let origin = Origin::new(&self.identity, fingerprint, [&self.route, request.method.as_str(), request.path]);
         let tries_reserving = is_likely_new && shared.may_reserve.get() == Some(&true);
         if tries_reserving && sql.reserve::<D>(&mut transaction, self.identity.id()).await? {
-            self.hold = Some(Hold { origin, reserved_for: Some(content) });
+            self.hold = Some(Hold { origin, reserved_for: Some(kind) });
             return Ok((transaction, None));
         }
-        let found = sql.claim::<D>(&mut transaction, &origin, content).await?;
+        let found = sql.claim::<D>(&mut transaction, &origin, kind).await?;
         self.hold = found.is_none().then_some(Hold { origin, reserved_for: None });
         Ok((transaction, found))
     }

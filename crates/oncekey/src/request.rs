@@ -18,10 +18,10 @@ use crate::telemetry;
 const RETRY_AFTER: Duration = Duration::from_secs(2);
 
 /// A response that oncekey sends instead of the handler's: a replay, a problem or a 500.
-pub(crate) type Substitute = Box<Response<Bytes>>;
+pub(crate) type OwnResponse = Box<Response<Bytes>>;
 
 /// Returns a 500 whose body is `message`.
-pub(crate) fn internal_error(message: impl Into<Bytes>) -> Substitute {
+pub(crate) fn internal_error(message: impl Into<Bytes>) -> OwnResponse {
     let mut response = Response::new(message.into());
     *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
@@ -46,7 +46,7 @@ impl Request {
 
     /// Logs and returns the error for a body that the application has taken before oncekey could read it. All bodies
     /// would otherwise look equal, so a request with another amount would get a replay.
-    pub(crate) fn refuse_taken_body(&self) -> Substitute {
+    pub(crate) fn refuse_taken_body(&self) -> OwnResponse {
         const MESSAGE: &str = "another extractor or middleware has taken the request's body, so oncekey cannot compare \
             it with a retry's; wrap that extractor, as in `Idempotent<Json<T>>`, or let the middleware put the body back";
         tracing::error!(route = %self.route, "{MESSAGE}");
@@ -55,12 +55,12 @@ impl Request {
     }
 
     /// Returns the response for a request that is refused before its key is known.
-    pub(crate) fn reject(&self, problem: &Problem) -> Substitute {
+    pub(crate) fn reject(&self, problem: &Problem) -> OwnResponse {
         telemetry::count_request(&self.route, telemetry::problem_outcome(problem.code));
         self.problem_response(problem, &ProblemFormat::default())
     }
 
-    pub(crate) fn problem_response(&self, problem: &Problem, format: &ProblemFormat) -> Substitute {
+    pub(crate) fn problem_response(&self, problem: &Problem, format: &ProblemFormat) -> OwnResponse {
         telemetry::problems(&self.route, problem.code).increment(1);
         let mut response = problem.response(format, Some(RETRY_AFTER));
         if is_navigation(&self.headers) {

@@ -23,7 +23,7 @@ use uuid::Uuid;
 use crate::database::{self, Database};
 use crate::error::{Error, UsageKind};
 use crate::settings::{IsolationLevel, Settings};
-use crate::value::{self, Value};
+use crate::value::{self, StoredValue};
 
 /// The most records that one transaction of a sweep deletes.
 pub(crate) const SWEEP_BATCH: u64 = 1000;
@@ -154,7 +154,7 @@ impl Origin {
 
 /// What a new record is going to hold, which decides how long it is kept.
 #[derive(Clone, Copy)]
-pub(crate) enum Content {
+pub(crate) enum RecordKind {
     Response,
     Value,
 }
@@ -163,7 +163,7 @@ pub(crate) enum Content {
 pub(crate) struct Hold {
     pub(crate) origin: Origin,
     /// What the record will contain, if the key is only reserved. `None` if a claim has already inserted the record.
-    pub(crate) reserved_for: Option<Content>,
+    pub(crate) reserved_for: Option<RecordKind>,
 }
 
 /// The result of an attempt to replace a value with a final response.
@@ -176,10 +176,10 @@ pub(crate) enum Replacement {
 }
 
 /// Why a key cannot be claimed.
-pub(crate) enum Found {
+pub(crate) enum KeyStatus {
     Completed(Recorded),
     /// The first closure of `run_then` has committed, and the second has no final response yet.
-    Value(Value),
+    Value(StoredValue),
     InProgress,
     /// The key belongs to a request with another fingerprint, which was computed with this recipe.
     KeyReused(Option<Recipe>),
@@ -204,7 +204,7 @@ pub(crate) struct NewRecord<'a> {
 }
 
 impl<'a> NewRecord<'a> {
-    pub(crate) fn of_value(value: &'a Value) -> Self {
+    pub(crate) fn of_value(value: &'a StoredValue) -> Self {
         let header_lines = format!("{VALUE_MARK}:{}\n", value.nonce);
         Self { status: StatusCode::ACCEPTED, header_lines, body: Some(&value.json) }
     }
@@ -294,10 +294,10 @@ impl Statements {
         }
     }
 
-    fn for_content(&self, content: Content) -> &NewKeyStatements {
-        match content {
-            Content::Response => &self.for_response,
-            Content::Value => &self.for_value,
+    fn for_kind(&self, kind: RecordKind) -> &NewKeyStatements {
+        match kind {
+            RecordKind::Response => &self.for_response,
+            RecordKind::Value => &self.for_value,
         }
     }
 
@@ -337,9 +337,9 @@ impl Statements {
         &self,
         transaction: &mut D::Transaction,
         origin: &Origin,
-        content: Content,
-    ) -> Result<Option<Found>, Error> {
-        let row = Row::parse(call::<D>(transaction, &self.for_content(content).claim, &origin.params()).await?)?;
+        kind: RecordKind,
+    ) -> Result<Option<KeyStatus>, Error> {
+        let row = Row::parse(call::<D>(transaction, &self.for_kind(kind).claim, &origin.params()).await?)?;
         if row.result == "claimed" {
             return Ok(None);
         }
@@ -356,9 +356,9 @@ impl Statements {
     ) -> Result<(), Error> {
         let params = record.params(&id)?;
         let result = match hold.reserved_for {
-            Some(content) => {
+            Some(kind) => {
                 let params = [&params[..], &hold.origin.params()].concat();
-                call::<D>(transaction, &self.for_content(content).insert, &params).await
+                call::<D>(transaction, &self.for_kind(kind).insert, &params).await
             }
             None => call::<D>(transaction, &self.complete, &params).await,
         };
@@ -487,16 +487,19 @@ impl Row {
         Ok(Self { body, ..parse(&line)? })
     }
 
-    fn into_found(self) -> Option<Found> {
+    fn into_found(self) -> Option<KeyStatus> {
         Some(match self.result.as_str() {
             "in_progress" if self.status.is_some() => {
                 let Recorded { headers, body, .. } = self.into_recorded()?;
-                Found::Value(Value { nonce: headers.get(VALUE_MARK)?.to_str().ok()?.parse().ok()?, json: body? })
+                KeyStatus::Value(StoredValue {
+                    nonce: headers.get(VALUE_MARK)?.to_str().ok()?.parse().ok()?,
+                    json: body?,
+                })
             }
-            "in_progress" => Found::InProgress,
-            "key_reused" => Found::KeyReused(self.recipe.and_then(|recipe| recipe.parse().ok())),
-            "unknown" => Found::Unknown,
-            "completed" => Found::Completed(self.into_recorded()?),
+            "in_progress" => KeyStatus::InProgress,
+            "key_reused" => KeyStatus::KeyReused(self.recipe.and_then(|recipe| recipe.parse().ok())),
+            "unknown" => KeyStatus::Unknown,
+            "completed" => KeyStatus::Completed(self.into_recorded()?),
             _ => return None,
         })
     }

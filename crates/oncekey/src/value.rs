@@ -18,13 +18,13 @@ use crate::error::{Error, UsageKind};
 pub(crate) const MIN_TTL: Duration = Duration::from_hours(30 * 24);
 
 /// A value, as it is stored.
-pub(crate) struct Value {
+pub(crate) struct StoredValue {
     /// Tells this operation from a later one that uses the same key after this record is gone.
     pub(crate) nonce: Uuid,
     pub(crate) json: Bytes,
 }
 
-impl Value {
+impl StoredValue {
     pub(crate) fn new(json: Vec<u8>) -> Self {
         // Draw the nonce from the random keys of the standard library's hasher. It need not be secret, and a random
         // number generator would add crates to the application.
