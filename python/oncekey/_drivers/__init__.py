@@ -57,7 +57,9 @@ def pool_for_url(url: str) -> Pool:
     """Returns an asynchronous pool for a libpq URL, or for a SQLAlchemy URL that names asyncpg or psycopg."""
     parsed = re.fullmatch(r"postgres(?:ql)?(?:\+(?P<driver>\w+))?(?P<rest>://.*)", url)
     if parsed is None:
-        raise not_postgresql(f"the URL starts with {url.partition(':')[0]!r}")
+        # Quote only a scheme. Other text, such as `host=db password=secret`, may have a password anywhere.
+        scheme = re.match(r"[\w+]+(?=://)", url)
+        raise not_postgresql(f"the URL starts with {scheme[0]!r}" if scheme else "the URL lacks postgresql://")
     # Prefer asyncpg, which is faster, unless the URL names another driver. If the URL names none and has query
     # parameters, prefer psycopg, because asyncpg does not know all of libpq's options.
     prefers_asyncpg = parsed["driver"] == "asyncpg" or (parsed["driver"] is None and "?" not in url)

@@ -78,7 +78,7 @@ class WriteGuard:
                 self._refuse_write(connection)
 
     def _refuse_write(self, connection: Connection) -> NoReturn:
-        url = connection.engine.url
+        url = connection.engine.url.set(query={})  # SQLAlchemy does not mask a password in the query.
         message = (
             f"the session writes or locks rows on a connection to {url} that would not commit together with the key"
         )

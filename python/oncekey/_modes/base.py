@@ -18,6 +18,7 @@ from oncekey import _core, _metrics
 from oncekey._coroutines import T
 from oncekey._drivers.base import Connection
 from oncekey._errors import logger
+from oncekey._hidden import HiddenText
 from oncekey._messages import Headers, Outcome, ProblemError, Request, Response, body_too_large
 from oncekey._modes.settle import Ending
 from oncekey._modes.waiters import TooManyWaitersError, Wait, retry_after
@@ -262,9 +263,10 @@ class Execution(ABC):
 
     def _read_key(self, request: _core.Request) -> str | None:
         try:
-            return self.settings.key_sources.read(request)
+            key = self.settings.key_sources.read(request)
         except ValueError as error:
             raise ProblemError("key-invalid", str(error)) from None
+        return None if key is None else HiddenText(key)
 
     async def _decide_from(self, found: Found, is_disconnected: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the replay for a key in the state `found`, or None if the key is free.

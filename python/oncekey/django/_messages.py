@@ -75,16 +75,20 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
 
     `parsed` is the request object that the view gets, which may be REST Framework's.
     """
-    # Read the headers from `META`. Django caches `request.headers` on first use, so using it here would hide later
-    # changes to `META` from the view.
-    lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
-    headers = [(name, _to_bytes(value)) for name, value in lines if name is not None and value is not None]
-    query = request.META.get("QUERY_STRING", "")
-    result = Request(request.method or "", escape_uri_path(request.path), query, headers)
+    # Keep the headers and the query out of local variables, which an error tracker collects if the upload fails.
+    path = escape_uri_path(request.path)
+    result = Request(request.method or "", path, request.META.get("QUERY_STRING", ""), _read_headers(request))
     if result.may_have_key(settings):
         result.body = _read_body(request, parsed or request, settings.max_request_size)
         result.is_truncated = _INPUT in request.META and request.META[_INPUT].is_truncated
     return result
+
+
+def _read_headers(request: HttpRequest) -> Headers:
+    # Read the headers from `META`. Django caches `request.headers` on first use, so using it here would hide later
+    # changes to `META` from the view.
+    lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
+    return [(name, _to_bytes(value)) for name, value in lines if name is not None and value is not None]
 
 
 def _to_bytes(value: object) -> bytes:
