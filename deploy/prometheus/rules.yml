@@ -109,8 +109,9 @@ groups:
 
       - alert: OncekeyUnknownOutcomes
         # A restarted process reports no records until its first sweep, which must not end the alert.
+        # Django sweeps only after its first protected request, which can take hours on a quiet site.
         expr: >-
-          last_over_time(oncekey:records:max{state="unknown"}[5m])
+          last_over_time(oncekey:records:max{state="unknown"}[1d])
           > scalar(oncekey:alert_parameter{name="unknown_records"})
         for: 1m
         labels: {severity: critical}

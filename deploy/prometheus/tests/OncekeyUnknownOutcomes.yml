@@ -19,20 +19,20 @@ tests:
             exp_annotations:
               summary: "Unknown outcomes that need to be resolved: 2."
               runbook: docs/operations/runbooks.md#oncekeyunknownoutcomes
-  - name: outlasts a restart, and ends with the last resolution
+  - name: outlasts a restart and a quiet night, and ends with the last resolution
     interval: 1m
     input_series:
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="unknown"}'
-        values: '1x4 stale _ 1 0'
+        values: '1x4 stale _x720 1 0'
     alert_rule_test:
-      - eval_time: 6m
+      - eval_time: 12h
         alertname: OncekeyUnknownOutcomes
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, state: unknown}
             exp_annotations:
               summary: "Unknown outcomes that need to be resolved: 1."
               runbook: docs/operations/runbooks.md#oncekeyunknownoutcomes
-      - eval_time: 9m
+      - eval_time: 12h9m
         alertname: OncekeyUnknownOutcomes
         exp_alerts: []
   - name: stays inactive without unknown records
