@@ -7,15 +7,18 @@ import asyncio
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import wraps
+from functools import partial, wraps
+from importlib.metadata import version
 from typing import Annotated, Any
 
+import anyio.to_thread
 import httpx
 import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.routing import APIRoute
 from fastapi.testclient import TestClient
 from harness import TIMEOUT, Database, is_replay, unique
+from packaging.version import Version
 from sqlalchemy import Engine, NullPool, create_engine, event, text
 from sqlalchemy.orm import Session
 from test_guides import GUIDES, samples
@@ -170,9 +173,17 @@ def test_background_task_of_an_error_can_read_what_the_handler_has_loaded(databa
 
 
 @pytest.mark.parametrize("has_route_class", [False, True])
-@pytest.mark.parametrize("moment", ["during the rollback", "after the request"])
-def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: str, has_route_class: bool) -> None:
-    """asyncio cannot stop a thread, so the handler goes on while its request unwinds."""
+@pytest.mark.parametrize("moment", ["before the rollback", "during the rollback", "after the request"])
+def test_thread_of_a_cancelled_handler_cannot_write(
+    database: Database, moment: str, has_route_class: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """asyncio cannot stop a thread. Since anyio 4.17 the request waits for it, and before that it unwinds at once."""
+    is_awaited = moment == "before the rollback"
+    if Version(version("anyio")) >= Version("4.17"):
+        if not is_awaited:
+            monkeypatch.setattr(anyio.to_thread, "run_sync", partial(anyio.to_thread.run_sync, abandon_on_cancel=True))
+    elif is_awaited:
+        pytest.skip("this anyio does not wait for the thread")
     engine = create_engine(database.url("postgresql+psycopg"))
     has_debited, may_credit, has_ended = threading.Event(), threading.Event(), threading.Event()
     errors: list[Exception] = []
@@ -212,12 +223,14 @@ def test_thread_of_a_cancelled_handler_cannot_write(database: Database, moment: 
             request = asyncio.create_task(client.post("http://shop/", headers=KEY))
             await asyncio.to_thread(has_debited.wait, TIMEOUT)
             request.cancel()
+            if is_awaited:
+                may_credit.set()
             await asyncio.wait([request])
             await asyncio.to_thread(let_the_handler_finish)
 
     if moment == "during the rollback":
         event.listen(engine, "reset", let_the_handler_finish)
     asyncio.run(post_and_cancel())
-    assert [type(error) for error in errors] == [TransactionError]
+    assert [type(error) for error in errors] == ([] if is_awaited else [TransactionError])
     assert (database.entries("key"), engine.pool.checkedout()) == ([], 0)  # type: ignore[attr-defined]
     engine.dispose()

@@ -32,7 +32,7 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
 ];
 
 /// The packages that `cargo xtask latest` upgrades.
-const FRAMEWORKS: [&str; 5] = ["fastapi", "starlette", "Django", "djangorestframework", "django-ninja"];
+const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djangorestframework", "django-ninja"];
 
 /// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
 pub(crate) fn build() -> Result {
