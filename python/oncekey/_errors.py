@@ -48,6 +48,11 @@ def sqlstate(error: BaseException) -> str:
     return ""
 
 
+def is_from_aborted_transaction(error: BaseException) -> bool:
+    """Returns whether PostgreSQL refused a statement because an earlier one in its transaction had failed."""
+    return sqlstate(error) == "25P02"
+
+
 def is_transient(error: BaseException) -> bool:
     """Returns whether `error` is temporary, so that the same statements may succeed later."""
     state = sqlstate(error)

@@ -26,9 +26,12 @@ CONTEXT = """\
 from datetime import timedelta
 from typing import Annotated, Any
 from django.contrib.auth.decorators import login_required
+from django.db import transaction
 from django.http import JsonResponse
-from fastapi import APIRouter, Depends, FastAPI, HTTPException
-from sqlalchemy import Engine
+from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
+from fastapi.responses import JSONResponse
+from sqlalchemy import Engine, text
+from sqlalchemy.exc import IntegrityError
 import oncekey
 import oncekey.fastapi
 from oncekey.django import idempotent
@@ -43,7 +46,7 @@ MIDDLEWARE: list[str]
 """
 NAMES = {
     **dict.fromkeys(["engine", "test_engine"], "Engine"),
-    **dict.fromkeys(["ModelViewSet", "NewRefund", "OrderRow", "PaymentRow", "Refund"], "Any"),
+    **dict.fromkeys(["LabelRow", "ModelViewSet", "NewRefund", "OrderRow", "Payment", "PaymentRow", "Refund"], "Any"),
     **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "debit_wallet", "place_order", "save_order", "send_reminder"], "Any"),
     **dict.fromkeys(["ApiKey", "bank", "bearer", "carrier", "graphql_view", "logger", "require_admin"], "Any"),

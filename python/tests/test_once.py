@@ -2,6 +2,7 @@
 
 import asyncio
 import hashlib
+import tracemalloc
 import uuid
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, ExitStack, suppress
@@ -25,6 +26,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import Session, sessionmaker
 
 import oncekey
+from oncekey._once.values import encode_payload
 from oncekey.fastapi import Idempotency
 
 INSERT = "INSERT INTO entries (tag, name) VALUES ('{}', '{}') RETURNING id"
@@ -200,6 +202,17 @@ def test_function_that_ends_its_transaction_commits_nothing(
         consume(source, key, then=end)
     assert (database.entries(key), database.record(key)) == ([], None)
     assert consume(source, key)[0] is False
+
+
+@pytest.mark.parametrize("source", POOLS, indirect=True)
+@pytest.mark.parametrize("enabled", [True, False])
+def test_result_after_a_caught_database_error_is_refused(source: Any, key: str, enabled: bool) -> None:
+    def catch(db: Any) -> None:
+        with suppress(Exception):
+            execute(db, "SELECT 1 / 0")
+
+    with pytest.raises(oncekey.TransactionError, match="savepoint"):
+        consume(source, key, then=catch, enabled=enabled)
 
 
 def test_handlers_and_a_webhook_share_one_key(database: Database, engine: Engine, key: str) -> None:
@@ -423,3 +436,24 @@ def test_model_is_compared_by_what_its_sender_chose(database: Database) -> None:
     for other in (filled, Cart(code="b"), NextCart(note="gift"), Cart(request_id=uuid.uuid4())):
         with pytest.raises(oncekey.KeyReusedError):
             is_same(other)
+
+
+@pytest.mark.parametrize("number", ["1e-30000000", "-1e30000000", "0e-30000000"])
+def test_exponent_of_a_decimal_costs_no_memory(engine: Engine, key: str, number: str) -> None:
+    value = {Decimal(number): [Decimal(number)]}
+    tracemalloc.start()
+    try:
+        assert oncekey.once(engine, lambda _, same: same, value, scope="billing", key=key) == value
+        _, peak = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak < 10_000_000
+
+
+def test_decimals_are_the_same_payload_exactly_if_they_are_equal() -> None:
+    digits = ["0", "-0", "1", "-1", "10", "1.0", "1.5", "1.50", "15", "1" + "0" * 50, "1" + "0" * 50 + "1"]
+    values = [Decimal(f"{each}e{exponent}") for each in digits for exponent in [*range(-100, 100), 4999, 5000]]
+    pairs = {(value, encode_payload(value)) for value in values}
+    assert len(pairs) == len(set(values)) == len({payload for _, payload in pairs})
+    for number in ("0", "100", "-1.5", "0.00000001", "7" * 100, "1E-5000", "-Infinity", "NaN"):
+        assert encode_payload(Decimal(number)) == encode_payload(number)

@@ -1,7 +1,8 @@
 """Transactional routes, on every framework and driver."""
 
 import pytest
-from harness import Route, in_background, is_replay, problem, unique, wait_until
+from conftest import DJANGO_SERVERS, FASTAPI_DRIVERS
+from harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
 
 
 def test_response_decides_what_commits_and_what_is_recorded(transactional: Route) -> None:
@@ -41,7 +42,7 @@ def test_response_decides_what_commits_and_what_is_recorded(transactional: Route
     [
         ("commit", "make the route at-most-once"),
         ("sql COMMIT", "make the route at-most-once"),
-        ("violate", "in a nested block"),
+        ("violate", "Put a savepoint around"),
         ("orphan", "children_parent_fkey"),
         ("header Oncekey-Outcome:unknown, return 200", "its outcome cannot be unknown"),
         ("header Oncekey-Outcome:done, return 200", "must have a single value"),
@@ -54,6 +55,41 @@ def test_misuse_or_failure_commits_nothing_and_frees_the_key(transactional: Rout
     wait_until("the error in the log", lambda: logged in transactional.server.log()[log_size:])
     assert transactional.post(key, "insert b").status_code == 201
     assert transactional.database.entries(key) == ["b"]
+
+
+@pytest.mark.parametrize("kind", FASTAPI_DRIVERS + DJANGO_SERVERS)
+def test_success_after_losing_the_transaction_is_an_error(database: Database, kind: str) -> None:
+    endings = ["violate", "rollback", "violate, rollback, insert b", "rollback, return 303"]
+    endings += ["rollback, header Oncekey-Outcome:completed, return 200"]
+    if kind in DJANGO_SERVERS:
+        endings += ["discard", "discard, lazy 200", "unsendable"]
+    with Server.start(database, kind, require_key=False) as server:
+
+        def check(ending: str, **headers: None) -> None:
+            key, log_size = unique(), len(server.log())
+            response = server.post("/transactional", key, f"insert a, task, {ending}", **headers)
+            assert (response.status_code, database.entries(key), database.record(key)) == (500, [], None), ending
+            advice = ["begin_nested()", "atomic()", "Oncekey-Outcome: released"]
+            wait_until("the advice", lambda: all(text in server.log()[log_size:] for text in advice))
+
+        for ending in endings:
+            check(ending)
+            check(ending, idempotency_key=None)
+        assert server.post("/transactional", "kept", "insert a, nested b", idempotency_key=None).status_code == 201
+        assert database.entries("kept") == ["a"]
+
+
+@pytest.mark.parametrize("server", ["sqlalchemy+asyncpg", "gunicorn"], indirect=True)
+def test_error_or_preview_can_follow_a_rollback(transactional: Route) -> None:
+    rollback = "discard" if transactional.server.kind == "gunicorn" else "rollback"
+    for ending, status, record in [
+        ("return 409", 409, "completed"),
+        ("header Oncekey-Outcome:completed, return 400", 400, "completed"),
+        ("header Oncekey-Outcome:released, return 200", 200, None),
+    ]:
+        key = unique()
+        assert transactional.post(key, f"insert a, {rollback}, {ending}").status_code == status
+        assert (transactional.database.entries(key), transactional.database.record(key)) == ([], record)
 
 
 def test_commit_after_a_rollback_is_an_error(transactional: Route) -> None:

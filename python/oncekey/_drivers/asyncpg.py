@@ -16,6 +16,7 @@ from oncekey._drivers.base import (
 )
 
 _RESET_SECONDS = 5
+_FIND_MARK = "SELECT WHERE current_setting('oncekey.watched', true) = 'on'"
 
 
 def adapt(source: object) -> Connection | Pool | None:
@@ -61,6 +62,7 @@ class AsyncpgConnection(Connection):
     _block: Any = None
     # Whether the application began the transaction, and oncekey has taken over ending it.
     _is_adopted = False
+    _is_marked = False
 
     def in_transaction(self) -> bool:
         return bool(self.native.is_in_transaction())
@@ -71,9 +73,16 @@ class AsyncpgConnection(Connection):
             self._block = self.native.transaction()
             await self._block.start()
 
+    async def watch_without_claim(self) -> None:
+        # Mark the transaction, because asyncpg does not tell us if the application ends it and begins another.
+        await self.execute("SET LOCAL oncekey.watched = 'on'")
+        self._is_marked = True
+
     async def prepare_commit(self) -> TransactionState:
         if not self.native.is_closed() and not self.in_transaction():
             raise ended_by_application()
+        if self._is_marked and await self.native.execute(_FIND_MARK) == "SELECT 0":
+            return TransactionState.RESTARTED
         return TransactionState.INTACT
 
     async def commit(self) -> None:

@@ -10,7 +10,15 @@ from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from oncekey._coroutines import resolve
-from oncekey._drivers.base import COMMIT_ADVICE, Connection, OwnPool, Pool, TransactionState, ended_by_application
+from oncekey._drivers.base import (
+    COMMIT_ADVICE,
+    ROLLBACK_ADVICE,
+    Connection,
+    OwnPool,
+    Pool,
+    TransactionState,
+    ended_by_application,
+)
 
 
 def adapt(source: object) -> Connection | Pool | None:
@@ -100,7 +108,7 @@ class PsycopgConnection(Connection):
 
     def explain(self, error: BaseException) -> None:
         if isinstance(error, psycopg.ProgrammingError) and "forbidden within a Transaction" in str(error):
-            error.add_note(f"{COMMIT_ADVICE} To undo the writes, raise an exception or use a nested block.")
+            error.add_note(f"{COMMIT_ADVICE} {ROLLBACK_ADVICE}")
 
 
 class PsycopgPool(Pool):

@@ -119,6 +119,9 @@ class Idempotency(Dependency):
         `Oncekey-Outcome: completed`. Any other error rolls them back, and so does every exception. A retry runs the
         handler again after a crash, a 5xx, a 401, 403, 408, 425 or 429. Other errors are replayed.
 
+        A handler that rolls back, or catches a database error, and then returns a status below 400 gets
+        `oncekey.TransactionError`. Use a savepoint to undo a part, or `Oncekey-Outcome: released` for a preview.
+
         This does not suit a handler that releases a lock, queues a task or calls a provider after its writes.
         """
         if not callable(get_db):

@@ -1,0 +1,174 @@
+"""Runs the samples of "Move a handler into one transaction", each beside the mistake that it avoids."""
+
+from typing import Any
+
+import pytest
+from fastapi import BackgroundTasks
+from fastapi.responses import JSONResponse
+from harness import Database, in_background, is_replay, wait_until
+from sqlalchemy import Engine, NullPool, create_engine, event, text
+from sqlalchemy.exc import IntegrityError
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
+from test_guides import GUIDES, samples
+from test_host import run
+from test_returned_errors import KEY, Db, serve
+
+from oncekey import TransactionError
+
+PAGE = GUIDES / "one-transaction.md"
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class OrderRow(Base):
+    __tablename__ = "orders"
+    id: Mapped[int] = mapped_column(primary_key=True)
+
+
+class LabelRow(Base):
+    __tablename__ = "taken"
+    name: Mapped[str] = mapped_column(primary_key=True)
+
+
+@pytest.fixture
+def engine(database: Database) -> Engine:
+    database.execute("CREATE TABLE orders (id serial PRIMARY KEY, tenant text)")
+    return create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+
+
+def define(sample: str, **names: object) -> Any:
+    """Returns the function that a sample defines."""
+    names |= {each.__name__: each for each in (BackgroundTasks, IntegrityError, JSONResponse, LabelRow, OrderRow, text)}
+    defined: dict[str, Any] = {}
+    exec(sample, {"Any": Any, "Db": Db, **names}, defined)
+    (function,) = defined.values()
+    return function
+
+
+def test_rollback_is_refused_and_a_savepoint_works(database: Database, engine: Engine) -> None:
+    wrong, right = (serve(engine, define(sample)) for sample in samples(PAGE, "Rollbacks"))
+    with pytest.raises(TransactionError, match="begin_nested"):
+        wrong.post("/?label=taken", headers=KEY)
+    assert [is_replay(right.post("/?label=taken", headers=KEY)) for _ in range(2)] == [False, True]
+    assert database.count("orders") == 1
+
+
+def test_error_keeps_its_rows_only_with_a_savepoint(database: Database, engine: Engine) -> None:
+    def decline(db: Db, sample: int) -> JSONResponse:
+        define(samples(PAGE, "Rollbacks")[sample])(db, "taken")
+        return JSONResponse(None, 409, headers={"Oncekey-Outcome": "completed"})
+
+    for sample, orders in enumerate([0, 1]):
+        response = serve(engine, decline).post(f"/?sample={sample}", headers={"Idempotency-Key": str(sample)})
+        assert (response.status_code, database.count("orders")) == (409, orders)
+
+
+def test_import_in_django_needs_atomic_around_each_save(database: Database) -> None:
+    script = """
+import logging as logger, os, django_host, oncekey, pytest
+from django.db import models, transaction
+from django.http import HttpResponse
+from django.test import Client
+from django.urls import path
+from oncekey.django import idempotent
+
+class Payment(models.Model):
+    amount = models.IntegerField()
+    class Meta:
+        app_label, db_table = "django_host", "payments"
+
+@transaction.non_atomic_requests
+@idempotent(transactional=True)
+def view(request):
+    import_payments(request.POST["amounts"])
+    return HttpResponse(status=201)
+
+def post(sample, amounts):
+    exec(os.environ[sample], globals())
+    response = Client().post("/import", {"amounts": amounts}, headers={"Idempotency-Key": sample})
+    return response.status_code, "Idempotent-Replayed" in response, Payment.objects.count()
+
+django_host.urlpatterns.append(path("import", view))
+with pytest.raises(oncekey.TransactionError, match="around the one write.*atomic"):
+    post("PLAIN", "1234x")
+with pytest.raises(transaction.TransactionManagementError, match="around the one write.*atomic"):
+    post("PLAIN", "12x45")
+assert [post("WRONG", "1234x") for _ in range(2)] == [(201, False, 0), (201, True, 0)]
+assert [post("RIGHT", "12x4x") for _ in range(2)] == [(201, False, 3), (201, True, 3)]
+"""
+    database.execute("CREATE TABLE payments (id serial PRIMARY KEY, amount integer)")
+    right, wrong = samples(PAGE, "Caught errors")
+    run(script, database, RIGHT=right, WRONG=wrong, PLAIN=right.replace("with transaction.atomic()", "if True"))
+
+
+def test_preview_commits_nothing_and_leaves_the_key_free(database: Database, engine: Engine) -> None:
+    (sample,) = samples(PAGE, "Early returns")
+    client = serve(engine, define(sample))
+    assert (client.post("/?preview=1", headers=KEY).json(), database.count("orders")) == ({"saved": False}, 0)
+    assert (client.post("/?preview=0", headers=KEY).json(), database.count("orders")) == ({"saved": True}, 1)
+    serve(engine, define(sample.replace("Oncekey-Outcome", "Other"))).post("/?preview=1")
+    assert database.count("orders") == 2
+
+
+@pytest.mark.parametrize(("unlocks", "orders"), [(False, 1), (True, 2)])
+def test_lock_must_last_until_the_commit(database: Database, engine: Engine, unlocks: bool, orders: int) -> None:
+    (sample,) = samples(PAGE, "Locks")
+    if unlocks:
+        sample = sample.replace("_xact", "") + '    db.execute(text("SELECT pg_advisory_unlock_all()"))'
+
+    def spend_the_only_credit(db: Db, account: int) -> None:
+        db.execute(text("INSERT INTO orders SELECT WHERE NOT EXISTS (SELECT FROM orders)"))
+
+    def handler(db: Db) -> None:
+        define(sample, debit_wallet=spend_the_only_credit)(db, 7)
+        db.execute(text("SELECT pg_advisory_xact_lock_shared(1)"))  # Wait at the gate.
+
+    blocked = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'"
+    with serve(engine, handler) as client:
+        with database.gate() as wait_for_handler:
+            first = in_background(client.post, "/", headers=KEY)
+            wait_for_handler()
+            second = in_background(client.post, "/", headers={"Idempotency-Key": "other"})
+            wait_until("both handlers", lambda: database.count(blocked) == 2)
+        assert (first.result().status_code, second.result().status_code) == (200, 200)
+    assert database.count("orders") == orders
+
+
+@pytest.mark.parametrize(("restores", "orders_left"), [(True, 1), (False, 0)])
+def test_local_setting_must_be_restored(database: Database, engine: Engine, restores: bool, orders_left: int) -> None:
+    database.execute(
+        "INSERT INTO orders (tenant) VALUES ('own'), ('other'); ALTER TABLE orders ENABLE ROW LEVEL SECURITY;"
+        "CREATE POLICY tenants ON orders USING (current_setting('app.tenant') IN (tenant, 'all'));"
+        f"CREATE ROLE {database.name}; GRANT ALL ON orders TO {database.name}"
+    )
+    (sample,) = samples(PAGE, "`SET LOCAL`")
+    count_all_orders = define("\n".join(line for line in sample.splitlines() if restores or "set_config" not in line))
+
+    def handler(db: Db) -> None:
+        db.execute(text(f"SET LOCAL ROLE {database.name}; SET LOCAL app.tenant = 'own'"))
+        assert count_all_orders(db) == 2
+        db.execute(text("DELETE FROM orders; RESET ROLE"))
+
+    serve(engine, handler).post("/", headers=KEY).raise_for_status()
+    assert database.count("orders") == orders_left
+
+
+def test_task_announces_only_a_committed_order(database: Database, engine: Engine) -> None:
+    visible = []
+
+    def send_receipt(order_id: int) -> None:
+        visible.append(database.count("orders WHERE id = %s", order_id))
+
+    (sample,) = samples(PAGE, "Work after the commit")
+    handler = define(sample, send_receipt=send_receipt, debit_wallet=lambda db, cents: cents < 10)
+    client = serve(engine, handler)
+    responses = [client.post(f"/?cents={cents}", headers={"Idempotency-Key": cents}) for cents in ("50", "5", "5")]
+    assert ([response.status_code for response in responses], visible) == ([402, 200, 200], [1])
+
+    def with_listener(db: Db, tasks: BackgroundTasks) -> Any:
+        event.listen(db, "after_commit", lambda _: send_receipt(3), once=True)
+        return handler(db, tasks, 50)
+
+    assert (serve(engine, with_listener).post("/", headers=KEY).status_code, visible) == (402, [1, 0])
