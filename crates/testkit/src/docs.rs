@@ -69,22 +69,6 @@ pub fn samples() -> Vec<Sample> {
     samples
 }
 
-/// Asserts that the Rust samples under a heading are excerpts of `source`, apart from their indentation. The tests of
-/// `source` then cover them.
-///
-/// # Panics
-///
-/// Panics if a sample differs, or if there is none.
-pub fn assert_rust_is_from(source: &str, page: &str, heading: &str) {
-    let unindent = |code: &str| code.lines().map(str::trim_start).collect::<Vec<_>>().join("\n");
-    let mut samples = samples();
-    samples.retain(|sample| sample.page == page && sample.heading == heading && sample.language.starts_with("rust"));
-    assert!(!samples.is_empty(), "{page} has no Rust under \"{heading}\"");
-    for Sample { code, .. } in samples {
-        assert!(unindent(source).contains(&unindent(&code)), "this sample in {page} differs from its source:\n{code}");
-    }
-}
-
 /// What a retry gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {

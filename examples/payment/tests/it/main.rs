@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::process::Command;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Client, FaultProxy, Process, TestRequest, TestResponse, docs, wait_until};
+use oncekey_testkit::{Client, FaultProxy, Process, TestRequest, TestResponse, wait_until};
 use oncekey_verify::{Status, Verifier};
 use sqlx::PgPool;
 
@@ -176,14 +176,6 @@ async fn age_of_the_oldest_pending_payment_is_published() {
             expected.contains(&age.trim().parse::<f64>().unwrap()).then_some(())
         };
         wait_until(change, is_published).await;
-    }
-}
-
-#[test]
-fn guide_prints_the_real_functions() {
-    let source = [include_str!("../../src/api.rs"), include_str!("../../src/payments.rs")].concat();
-    for heading in ["Work after the commit", "Charge a card", "Watch the pending payments"] {
-        docs::assert_rust_is_from(&source, "docs/library/README.md", heading);
     }
 }
 
