@@ -171,6 +171,11 @@ impl Validator<'_> {
 
     fn check_jwt(&mut self) {
         let has_keys = self.top.jwt_jwks.is_some();
+        if has_keys && self.top.jwt_issuer.is_none() && self.top.jwt_audience.is_empty() {
+            let message = "requires `jwt.issuer` or `jwt.audience`, because another tenant's token can have the same \
+                 signing key and subject; if your tokens have neither claim, use forward authentication (`auth.url`)";
+            self.error("jwt.jwks", message);
+        }
         for (name, claim) in [("jwt.issuer", "issuer"), ("jwt.audience", "audience")] {
             if self.is_changed(name) && !has_keys {
                 self.warn(name, "has no effect without `jwt.jwks`");

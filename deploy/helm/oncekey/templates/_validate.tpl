@@ -3,6 +3,7 @@
 {{- include "oncekey.validateManagedSettings" . -}}
 {{- include "oncekey.validateStore" . -}}
 {{- include "oncekey.validateScopes" . -}}
+{{- include "oncekey.validateJwt" . -}}
 {{- if not .Values.config.upstream -}}
   {{- fail "config.upstream is not set; set it to the URL of your API, such as http://orders-headless:8000" -}}
 {{- end -}}
@@ -72,5 +73,17 @@
   {{- if not (or $route.scope $defaults.scope (has $profile (list "stripe" "yookassa" "webhook"))) -}}
     {{- fail (printf "no scope is set for %s, so one client could receive another's responses; set config.defaults.scope (see docs/guides/scopes.md)" ($route.path | default "the default route")) -}}
   {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Like the gateway, requires an issuer or an audience with a key set. Either can also come from `extraEnv`. */}}
+{{- define "oncekey.validateJwt" -}}
+{{- $jwt := .Values.config.jwt | default dict -}}
+{{- $checksClaim := or $jwt.issuer $jwt.audience -}}
+{{- range .Values.extraEnv -}}
+  {{- $checksClaim = or $checksClaim (has .name (list "ONCEKEY_JWT_ISSUER" "ONCEKEY_JWT_AUDIENCE")) -}}
+{{- end -}}
+{{- if and $jwt.jwks (not $checksClaim) -}}
+  {{- fail "config.jwt.jwks requires config.jwt.issuer or config.jwt.audience; if your tokens have neither claim, use forward authentication (see docs/guides/scopes.md)" -}}
 {{- end -}}
 {{- end -}}

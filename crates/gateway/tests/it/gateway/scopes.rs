@@ -169,7 +169,7 @@ async fn reload_keeps_jwks_until_replacement_loads() {
     );
     assert!(gateway.send(&bearer_order(&new_issuer.token("acc-1", 600), "k")).await.is_replay());
     let (reloaded, log) =
-        gateway.try_reload("[jwt]\njwks = \"file:absent\"\n[defaults]\nscope = [\"jwt:sub\"]\n").await;
+        gateway.try_reload("[jwt]\njwks = \"file:absent\"\nissuer = 'i'\n[defaults]\nscope = [\"jwt:sub\"]\n").await;
     assert!(!reloaded && log.iter().any(|line| line.contains("jwt.jwks: file:absent")), "{log:?}");
     assert!(gateway.send(&bearer_order(&new_issuer.token("acc-1", 600), "k")).await.is_replay());
 }
@@ -180,7 +180,9 @@ fn missing_jwks_fails_startup() {
     for (jwks, code) in
         [(format!("http://{closed_port}/jwks"), EXIT_UNAVAILABLE), ("file:absent.json".to_owned(), EXIT_USAGE)]
     {
-        let settings = format!("start_timeout = \"0s\"\n[jwt]\njwks = \"{jwks}\"\n[defaults]\nscope = [\"jwt:sub\"]\n");
+        let settings = format!(
+            "start_timeout = \"0s\"\n[jwt]\njwks = \"{jwks}\"\nissuer = 'i'\n[defaults]\nscope = [\"jwt:sub\"]\n"
+        );
         assert_failure(&serve_to_exit("sqlite:oncekey.db", &settings), code, &[&format!("jwt.jwks: {jwks}: ")]);
     }
 }
@@ -243,4 +245,16 @@ async fn only_fail_open_route_serves_during_store_outage() {
     })
     .await;
     assert!(peer.send(&order("after")).await.is_replay());
+}
+
+#[tokio::test]
+async fn jwks_requires_an_issuer_or_an_audience() {
+    let issuer = Issuer::start().await;
+    let settings = format!("jwt.jwks = 'http://{}/jwks'\ndefaults.scope = ['jwt:sub']\n", issuer.address);
+    let expected = ["requires `jwt.issuer` or `jwt.audience`", "forward authentication"];
+
+    let (_upstream, gateway) = setup(&format!("{settings}jwt.audience = 'orders'")).await;
+    let (reloaded, log) = gateway.try_reload(&settings).await;
+    assert!(!reloaded && log.iter().any(|line| line.contains(expected[0])), "{log:?}");
+    assert_failure(&serve_to_exit("sqlite:oncekey.db", &settings), EXIT_USAGE, &expected);
 }

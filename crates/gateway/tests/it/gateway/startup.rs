@@ -158,7 +158,8 @@ async fn slow_store_at_startup_delays_only_writes() {
 async fn missing_key_set_at_startup_affects_only_tokens() {
     let upstream = CountingUpstream::start().await;
     let jwks = free_address().expect("allocate port");
-    let settings = format!("jwt.jwks = 'http://{jwks}/'\ndefaults.scope = ['jwt:sub', 'header:X-Account-Id']");
+    let settings =
+        format!("jwt.jwks = 'http://{jwks}/'\njwt.issuer = 'i'\ndefaults.scope = ['jwt:sub', 'header:X-Account-Id']");
     let (mut process, client, _) = start_waiting(&upstream, "memory:", &settings).await;
     let with_token = order("k").header("authorization", "Bearer token");
     assert_problem(&client.call(&with_token).await.expect("response"), 503, "auth-unavailable");
