@@ -16,6 +16,9 @@ mod verify;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::error::{ContextKind, ContextValue};
+use oncekey_store::pasted::{HIDDEN, may_be_secret};
+
 use crate::config::Environment;
 use crate::error::{Error, ExitStatus};
 use crate::traces::Traces;
@@ -32,9 +35,21 @@ pub fn main() -> ExitCode {
             eprintln!("{error}");
             error.status
         }
-        Err(error) => print_clap_error(&error),
+        Err(error) => print_clap_error(&hide_secrets(error)),
     };
     ExitCode::from(status as u8)
+}
+
+/// Removes a misplaced secret from a usage error, such as a store's URL without `--store` before it.
+fn hide_secrets(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
+        if matches!(error.get(kind), Some(ContextValue::String(text)) if may_be_secret(text)) {
+            error.insert(kind, ContextValue::String(HIDDEN.to_owned()));
+            // The tips repeat the argument.
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
 }
 
 /// Prints a clap error. `--help` and `--version` succeed; anything else is a usage error.

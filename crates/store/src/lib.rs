@@ -14,6 +14,8 @@ pub mod change;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub mod fault;
+#[doc(hidden)]
+pub mod pasted;
 pub mod stored;
 #[cfg(feature = "tls")]
 pub mod tls;

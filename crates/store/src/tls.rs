@@ -14,13 +14,15 @@ use std::sync::Arc;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
-use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::x509::X509Version;
+
+use crate::pasted::display_path;
 
 /// How much of the server's certificate is verified.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,7 +63,15 @@ impl From<Error> for TlsError {
 }
 
 fn file_error(path: &Path, reason: impl Display) -> TlsError {
-    TlsError(format!("{}: {reason}", path.display()))
+    TlsError(format!("{}: {reason}", display_path(path)))
+}
+
+/// Describes a PEM error without the offending line, which is the whole key if the file has lost its line breaks.
+fn describe_pem_error(error: &pem::Error) -> String {
+    match error {
+        pem::Error::Io(_) | pem::Error::NoItemsFound => error.to_string(),
+        _ => "the file is not valid PEM".to_owned(),
+    }
 }
 
 const NO_PROVIDER: &str = "rustls has no cryptography provider; enable oncekey's feature `aws-lc-rs`, \
@@ -111,8 +121,9 @@ impl TlsOptions {
 
 /// Returns at least one certificate.
 fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    let certificates: Vec<_> =
-        CertificateDer::pem_file_iter(path).and_then(Iterator::collect).map_err(|error| file_error(path, error))?;
+    let certificates: Vec<_> = CertificateDer::pem_file_iter(path)
+        .and_then(Iterator::collect)
+        .map_err(|error| file_error(path, describe_pem_error(&error)))?;
     if certificates.is_empty() {
         return Err(file_error(path, "the file contains no certificates"));
     }
@@ -123,8 +134,9 @@ fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsErr
 /// would reject an X.509 version 1 certificate.
 fn read_identity(cert: &Path, key: &Path, provider: &CryptoProvider) -> Result<CertifiedKey, TlsError> {
     let chain = read_certificates(cert)?;
-    let private_key = PrivateKeyDer::from_pem_file(key)
-        .map_err(|error| file_error(key, format_args!("cannot read an unencrypted private key: {error}")))?;
+    let private_key = PrivateKeyDer::from_pem_file(key).map_err(|error| {
+        file_error(key, format_args!("cannot read an unencrypted private key: {}", describe_pem_error(&error)))
+    })?;
     let signer = provider.key_provider.load_private_key(private_key).map_err(|error| file_error(key, error))?;
     let leaf = parse_certificate(&chain[0]).map_err(|_| file_error(cert, "the certificate is malformed"))?;
     let certified_key = leaf.public_key().raw.to_vec();

@@ -28,7 +28,7 @@ const ACCEPTED: [(&str, &str, &[&str]); 4] = [
 ];
 
 /// Invalid charts: a values file, a `--set` argument, and a part of the expected error.
-const REFUSED: [(&str, &str, &str); 18] = [
+const REFUSED: [(&str, &str, &str); 19] = [
     ("postgres", "store.existingSecret=", "no store is set"),
     ("postgres", "store.url=postgres://db/shop", "store has both a value and existingSecret"),
     ("postgres", "store.existingSecret=,store.url=memory:", "replicas cannot share a memory store"),
@@ -42,6 +42,7 @@ const REFUSED: [(&str, &str, &str); 18] = [
         "ONCEKEY_SHUTDOWN_TIMEOUT in extraEnv is managed by the chart",
     ),
     ("postgres", "config.jwt.jwks=https://issuer.example/keys", "requires config.jwt.issuer or config.jwt.audience"),
+    ("postgres", "config.tls.key=-----BEGIN PRIVATE KEY-----", "config contains a key or certificate"),
     ("postgres", "replicas=3", "'replicas' not allowed"),
     ("postgres", "config.defaults.key=requird", "/config/defaults/key"),
     ("sqlite", "replicaCount=2", "replicas cannot share a sqlite store"),

@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
+use oncekey_store::pasted::display_path;
 use oncekey_store::{AuditFilter, Filter, Operator, StoreHandle};
 
 use crate::admin::changes::{self, RecordAction};
@@ -156,5 +157,5 @@ fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<Record
     let file =
         response.ok_or_else(|| Error::usage("--as completed requires --response FILE with the response to replay"))?;
     let action = std::fs::read(file).map_err(|error| error.to_string()).and_then(|json| parse_response(&json));
-    action.map_err(|error| Error::usage(format_args!("{}: {error}", file.display())))
+    action.map_err(|error| Error::usage(format_args!("{}: {error}", display_path(file))))
 }

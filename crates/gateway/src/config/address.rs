@@ -13,6 +13,7 @@ use rustls::pki_types::ServerName;
 use url::{ParseError, Url};
 
 use crate::config::Environment;
+use crate::config::secret::parse_path;
 
 /// Parses an `http://` or `https://` URL without credentials.
 pub(super) fn parse_http_url(text: &str) -> Result<Url, &'static str> {
@@ -57,7 +58,7 @@ impl FromStr for UpstreamUrl {
         if let Some(path) = text.strip_prefix("unix:") {
             return match std::os::unix::net::SocketAddr::from_pathname(path) {
                 _ if path.is_empty() => Err("`unix:` needs the path of a socket".to_owned()),
-                Ok(_) => Ok(Self::Unix(path.into())),
+                Ok(_) => parse_path(path).map(Self::Unix),
                 Err(_) => Err("the socket path is too long or contains a NUL character".to_owned()),
             };
         }
@@ -97,7 +98,7 @@ impl FromStr for Jwks {
     fn from_str(text: &str) -> Result<Self, String> {
         let url = match text.strip_prefix("file:") {
             Some("") => return Err("missing path after `file:`".to_owned()),
-            Some(path) => return Ok(Self::File(path.into())),
+            Some(path) => return parse_path(path).map(Self::File),
             None => parse_http_url(text)?,
         };
         if url.scheme() == "http" && !is_loopback(&url) {
@@ -175,7 +176,7 @@ fn parse_sqlite(path: &str) -> Result<StoreUrl, String> {
     } else if path.contains(['?', '\0']) {
         Err("`sqlite:` takes no parameters".to_owned())
     } else {
-        Ok(StoreUrl::Sqlite(path.into()))
+        parse_path(path).map(StoreUrl::Sqlite)
     }
 }
 

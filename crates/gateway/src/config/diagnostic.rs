@@ -4,6 +4,8 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use oncekey_store::pasted::display_path;
+
 /// The source of a value. `Display` gives the prefix for diagnostics, and [`ConfigSource::origin`]
 /// gives the annotation for `check-config`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,7 +73,7 @@ impl Diagnostic {
 
     /// Creates a diagnostic for a file as a whole.
     pub(super) fn for_file(path: &Path, message: String) -> Self {
-        Self::new(&ConfigSource::WholeFile(path.display().to_string()), "", message)
+        Self::new(&ConfigSource::WholeFile(display_path(path).into_owned()), "", message)
     }
 }
 

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use oncekey_core::policy::{Specificity, merge_status_lists};
+use oncekey_store::pasted::{HIDDEN, PEM_START, may_be_secret};
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
 
@@ -92,6 +93,12 @@ impl Setting {
     /// Serde stops at the first error. Validating one value at a time finds every error, including
     /// those in values that are overridden later.
     pub(crate) fn validate(&self, value: &Value) -> Result<(), String> {
+        // Refuse PEM in every setting. One that takes free text would accept it, and `check-config` would print it.
+        if value.to_string().contains(PEM_START) {
+            return Err(
+                "a key or certificate cannot be written inline; save it in a file, and give the path".to_owned()
+            );
+        }
         if self.url_reference(value).is_some() {
             return Ok(());
         }
@@ -100,10 +107,20 @@ impl Setting {
         }
         let mut layer = Layer::built_in(if self.level == Level::Top { Level::Top } else { Level::Route });
         layer.set(self.name, value.clone(), ConfigSource::Default);
-        match self.level {
+        let result = match self.level {
             Level::Top => layer.try_deserialize::<Settings>().map(drop),
             Level::Defaults | Level::Route => layer.try_deserialize::<RouteSettings>().map(drop),
-        }
+        };
+        result.map_err(|message| hide_secrets(message, value))
+    }
+}
+
+/// Removes a secret that was given to the wrong setting from the error message that quotes it.
+fn hide_secrets(message: String, value: &Value) -> String {
+    match value {
+        Value::String(text) if may_be_secret(text) => message.replace(text, HIDDEN),
+        Value::Array(items) => items.iter().fold(message, hide_secrets),
+        _ => message,
     }
 }
 

@@ -4,7 +4,17 @@ use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use oncekey_store::pasted::may_be_secret;
+
 use crate::config::Environment;
+
+/// Parses the path of a file. Refuses a pasted secret, because logs and `check-config` print paths.
+pub(super) fn parse_path(text: &str) -> Result<PathBuf, String> {
+    if may_be_secret(text) {
+        return Err("expected a path, not a secret or a file's contents; save the value in a file".to_owned());
+    }
+    Ok(text.into())
+}
 
 /// The location of a secret. Settings hold this reference instead of the secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,9 +34,11 @@ impl FromStr for SecretRef {
     fn from_str(text: &str) -> Result<Self, String> {
         match text.split_once(':') {
             Some(("env" | "file", "")) => Err("missing name after the colon".to_owned()),
-            Some(("env", name)) if name.contains(['=', '\0']) => Err("invalid environment variable name".to_owned()),
+            Some(("env", name)) if name.contains(['=', '\0']) || may_be_secret(name) => {
+                Err("invalid environment variable name".to_owned())
+            }
             Some(("env", name)) => Ok(Self::Environment(name.to_owned())),
-            Some(("file", path)) => Ok(Self::File(path.into())),
+            Some(("file", path)) => parse_path(path).map(Self::File),
             _ => Err("inline secrets are not allowed; refer to a variable or file".to_owned()),
         }
     }

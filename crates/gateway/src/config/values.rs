@@ -25,6 +25,7 @@ use url::Url;
 
 use crate::config::address::parse_http_url;
 use crate::config::diagnostic::suggest;
+use crate::config::secret::parse_path;
 use crate::config::{Jwks, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
 pub(crate) const MAX_LIST_ITEMS: usize = 256;
@@ -201,7 +202,7 @@ pub(crate) fn file<'de, D: Deserializer<'de>>(de: D) -> Result<Option<PathBuf>, 
     deserialize_string(de, "the path of a file", |text| match text {
         "" => Err("the value is empty".to_owned()),
         _ if text.contains('\0') => Err("invalid file name".to_owned()),
-        _ => Ok(Some(text.into())),
+        _ => parse_path(text).map(Some),
     })
 }
 

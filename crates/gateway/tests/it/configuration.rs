@@ -123,6 +123,80 @@ fn secrets_are_never_printed() {
     assert!(stdout(&output).contains("token = \"env:ONCEKEY_ADMIN_TOKEN\""));
 }
 
+/// Returns secrets in the forms in which people paste them. Each contains `s3cret`.
+fn pasted_secrets() -> [String; 8] {
+    let der = format!("MC4CAQAwBQYDK2VwBCIEIs3cret/{}", "A".repeat(36));
+    let pem = format!("-----BEGIN PRIVATE KEY-----\n{der}\n-----END PRIVATE KEY-----\n");
+    [
+        pem.replace('\n', " "),
+        pem,
+        format!("LS0tLS1CRUdJTiBQ{der}"),
+        der,
+        format!("s3cret{}=", "A".repeat(37)),
+        r#"{"keys":[{"kty":"oct","k":"s3cret"}]}"#.to_owned(),
+        "postgres://shop:s3cret@db/shop".to_owned(),
+        "POST /orders HTTP/1.1\nAuthorization: s3cret".to_owned(),
+    ]
+}
+
+#[track_caller]
+fn assert_refused_without_secret(output: &Output, expected: &[&str]) {
+    assert!(!stdout(output).contains("s3cret") && !stderr(output).contains("s3cret"), "{output:?}");
+    assert_failure(output, EXIT_USAGE, expected);
+}
+
+#[test]
+fn secret_in_place_of_a_path_or_name_is_refused_and_not_printed() {
+    let settings = [
+        ("ONCEKEY_TLS_KEY", ""),
+        ("ONCEKEY_TLS_CERT", ""),
+        ("ONCEKEY_UPSTREAM_TLS_KEY", ""),
+        ("ONCEKEY_JWT_JWKS", "file:"),
+        ("ONCEKEY_ADMIN_TOKEN", "file:"),
+        ("ONCEKEY_ADMIN_READ_TOKEN", "env:"),
+        ("ONCEKEY_REDIS_LOCK", "env:"),
+        ("ONCEKEY_STORE", "sqlite:"),
+        ("ONCEKEY_LISTEN", ""),
+    ];
+    for secret in pasted_secrets() {
+        let variables = settings.map(|(name, prefix)| (name, format!("{prefix}{secret}")));
+        let output = oncekey().arg("check-config").envs(variables).output().expect("run oncekey");
+        assert_refused_without_secret(&output, &settings.map(|(name, _)| name));
+    }
+}
+
+#[test]
+fn secret_in_place_of_an_argument_is_not_printed() {
+    for secret in pasted_secrets() {
+        for command in [&["migrate"][..], &["check-config"], &["serve", "--config"], &["explain", "--request"]] {
+            assert_refused_without_secret(&run(&[command, &[&secret]].concat()), &[]);
+        }
+    }
+}
+
+#[test]
+fn private_key_of_a_store_is_not_printed() {
+    let migrate = |variable, value: &str| {
+        run_with_env(&["migrate", "--store", "postgres://127.0.0.1:1/shop?sslmode=require"], &[(variable, value)])
+    };
+    let [one_line, pem, ..] = pasted_secrets();
+    assert_refused_without_secret(&migrate("PGSSLKEY", &pem), &["hidden"]);
+
+    // The PEM parser's own error lists the bytes of a malformed line.
+    let directory = tempfile::tempdir().expect("create temp dir");
+    let file = write_file(directory.path(), "client.pem", &one_line);
+    assert_refused_without_secret(&migrate("PGSSLCERT", &file), &["client.pem: the file is not valid PEM\n"]);
+}
+
+#[test]
+fn unusual_paths_are_not_taken_for_secrets() {
+    let long = "/run/secrets/production/gateway/certificates/current/private/key";
+    for path in [long, &long[1..], "My keys/server key.pem", "/run/credentials/oncekey@shop.service/key", "env=a/key"] {
+        let output = run_with_env(&["check-config"], &[("ONCEKEY_TLS_CERT", path), ("ONCEKEY_TLS_KEY", path)]);
+        assert!(output.status.success() && stdout(&output).contains(path), "{output:?}");
+    }
+}
+
 #[test]
 fn missing_secret_warns_in_check_config_and_fails_serve() {
     let directory = tempfile::tempdir().expect("create temp dir");

@@ -4,6 +4,9 @@
 {{- include "oncekey.validateStore" . -}}
 {{- include "oncekey.validateScopes" . -}}
 {{- include "oncekey.validateJwt" . -}}
+{{- if contains "-----BEGIN" (toJson .Values.config) -}}
+  {{- fail "config contains a key or certificate, which the ConfigMap would reveal; mount it from a Secret with extraVolumes, and give its path" -}}
+{{- end -}}
 {{- if not .Values.config.upstream -}}
   {{- fail "config.upstream is not set; set it to the URL of your API, such as http://orders-headless:8000" -}}
 {{- end -}}

@@ -13,6 +13,7 @@ use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use oncekey_proxy::server::validate_http1;
+use oncekey_store::pasted::display_path;
 use parking_lot::Mutex;
 use tokio::io::{join, sink};
 
@@ -36,7 +37,7 @@ pub(crate) struct ParsedRequest {
 /// Reads a request from a file, or from stdin if `path` is `-`. Input that is not HTTP is a usage
 /// error. The read blocks, which is fine because the command has no other tasks.
 pub(crate) async fn read(path: &Path) -> Result<ParsedRequest, Error> {
-    let unreadable = |error| Error::usage(format_args!("{}: cannot read file: {error}", path.display()));
+    let unreadable = |error| Error::usage(format_args!("{}: cannot read file: {error}", display_path(path)));
     let mut bytes = Vec::new();
     if path.as_os_str() == "-" {
         std::io::stdin().read_to_end(&mut bytes).map_err(unreadable)?;
