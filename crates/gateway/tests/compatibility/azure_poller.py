@@ -7,7 +7,7 @@ import sys
 
 from azure.core import PipelineClient
 from azure.core.exceptions import HttpResponseError
-from azure.core.pipeline.policies import CustomHookPolicy, HeadersPolicy, RequestIdPolicy
+from azure.core.pipeline.policies import CustomHookPolicy, HeadersPolicy, RedirectPolicy, RequestIdPolicy
 from azure.core.polling import LROPoller
 from azure.core.polling.base_polling import LROBasePolling
 from azure.core.rest import HttpRequest
@@ -22,8 +22,10 @@ def log(response):
 
 
 policies = [RequestIdPolicy(), HeadersPolicy({"Authorization": "Bearer ann"}), CustomHookPolicy(raw_response_hook=log)]
-client = PipelineClient(url, policies=policies)
+client = PipelineClient(url, policies=[RedirectPolicy(), *policies])
 headers = {"Idempotency-Key": key, "X-Test-Gate": key, "X-Test-Status": upstream_status}
+if upstream_status.startswith("3"):
+    headers["X-Test-Header"] = "Location: /payments/"
 client.send_request(HttpRequest("POST", f"{url}/payments", headers=headers, json={"amount": 1200}))
 
 # Pass `path_format_arguments`, as generated SDKs do. The poller would otherwise not resolve a relative Location.

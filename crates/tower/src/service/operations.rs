@@ -108,7 +108,11 @@ impl LayerState {
         };
         let route = self.routes.iter().find(|route| was_created_on(route, &snapshot)).unwrap_or(default_route);
         let state = self.effective_state(&snapshot);
-        if state == EffectiveState::Absent {
+        // A 307 or 308 asks for the POST at another URL, so answer with the 404 that advises repeating the POST. A
+        // poller would follow the redirect with GET, and take that page for the result of an operation that never ran.
+        let asks_for_post = matches!(state, EffectiveState::Completed | EffectiveState::Failed)
+            && matches!(snapshot.record.response_status, Some(307 | 308));
+        if state == EffectiveState::Absent || asks_for_post {
             return not_found(route);
         }
         let mut response = self.recorded_response(&snapshot, state, route, &head);

@@ -22,6 +22,9 @@ async fn standard_poller_reports_the_result_of_the_payment() {
         ("failed", "429", "Failed 429"),
         ("released", "401", "Failed 404"),
         ("unknown", "502", "Failed 504"),
+        ("moved", "307", "Failed 404"),
+        ("moved-permanently", "308", "Failed 404"),
+        ("see-other", "303", "Succeeded 201"),
     ];
     let payments = cases.iter().map(async |&(key, upstream_status, expected)| {
         let mut command = Command::new(python().expect("Python"));
@@ -32,5 +35,6 @@ async fn standard_poller_reports_the_result_of_the_payment() {
         assert_eq!(poller.stdout().wait_for("result:").await.expect("a result"), format!("result: {expected}"));
     });
     join_all(payments).await;
-    assert_eq!(upstream.requests().len(), cases.len());
+    // Only the 303 is followed with a GET.
+    assert_eq!(upstream.requests().len(), cases.len() + 1);
 }

@@ -283,7 +283,7 @@ async fn request_for_the_location_can_be_polled_by_its_owner() {
         Ok(if index == 0 { redirect(307, "/new") } else { created("run 2") })
     });
     let harness = Setup::with_route(any_path().response_timeout(SECOND)).start(upstream).await;
-    for (url, expected) in [("/old", "replay moved"), ("/new", "replay run 2")] {
+    for (url, polled, repeated) in [("/old", 404, "replay moved"), ("/new", 201, "replay run 2")] {
         let accepted = harness.send(request(url, "order")).await;
         assert_eq!(accepted.status(), 202);
         advance_time(Duration::from_secs(2)).await;
@@ -291,7 +291,8 @@ async fn request_for_the_location_can_be_polled_by_its_owner() {
             let url = header_values(&accepted, "location")[0];
             harness.send(Request::get(url).header("X-Account-Id", account).body(full("")).unwrap())
         };
-        assert_eq!([describe(&poll("acc-1").await), send(&harness, url).await], [expected; 2]);
+        assert_eq!(poll("acc-1").await.status(), polled);
+        assert_eq!(send(&harness, url).await, repeated);
         assert_eq!(poll("acc-2").await.status(), 404);
     }
 }
