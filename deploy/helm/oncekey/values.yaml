@@ -24,7 +24,7 @@ config: {}
 #    - path: /orders
 #      methods: [POST]
 #      key: required
-#    - key: optional # keeps every other path protected
+#    - key: optional # adds protection to every other path
 
 # For each of the next four values, either name an existing Secret and its key, or give the value
 # itself, which the chart then puts in a Secret.

@@ -123,7 +123,7 @@ impl Reader<'_> {
 
 /// Leaves out each `[[route]]` without settings if another route already matches every write (protocol rule K9).
 ///
-/// Such a route only asks to keep all other paths protected. Every example in the guides ends with one, and would
+/// Such a route only asks to keep all other paths protected. Most examples in the guides end with one, and would
 /// otherwise conflict with the file that it is pasted into.
 fn without_redundant_routes(mut routes: Vec<RouteSection>) -> Vec<RouteSection> {
     let has_settings = |route: &RouteSection| !route.overrides.entries.is_empty();

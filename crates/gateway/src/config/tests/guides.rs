@@ -18,6 +18,7 @@ fn pasted_routes_leave_other_paths_protected() {
     let (setups, recipes): (Vec<_>, Vec<_>) = samples()
         .into_iter()
         .filter(|sample| sample.is_in_guide() && sample.language == "toml" && sample.code.contains("[[route]]"))
+        .filter(|sample| !sample.page.ends_with("shadow-mode.md"))
         .partition(|sample| sample.page.ends_with("protect-an-api.md"));
     assert!(recipes.len() > 10, "only {} samples were found", recipes.len());
     // Rename the setup's own route. A reader would edit it, because a second route for its path is an error.
@@ -28,6 +29,12 @@ fn pasted_routes_leave_other_paths_protected() {
             assert_eq!(route_of_other_paths(&[top, setup, routes].concat()).as_ref(), Some(&before), "{recipe:?}");
         }
     }
+}
+
+#[test]
+fn shadow_sample_enforces_nothing() {
+    let sample = samples().into_iter().find(|sample| sample.page.ends_with("shadow-mode.md")).unwrap();
+    assert!(load_file(&sample.code).unwrap().routes.iter().all(|config| config.route.is_shadow()));
 }
 
 #[test]
