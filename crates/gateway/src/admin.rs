@@ -27,6 +27,7 @@ mod dashboard;
 mod exposition;
 mod health;
 mod history;
+mod lookup;
 mod maintenance;
 mod metrics;
 mod metrics_history;
@@ -56,6 +57,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 pub use access::{Access, AdminToken, EmptyTokenError, IdenticalTokensError, Tokens};
+pub use lookup::{Endpoint, KnownSources};
 pub use metrics::{install_metrics, publish_assumed, publish_build, publish_guarantee, publish_reload};
 pub use monitor::{Monitor, Readiness};
 pub use options::AdminOptions;
@@ -112,11 +114,15 @@ pub fn router(options: AdminOptions) -> Router {
 /// Limits the concurrency and duration of API calls. Health checks and metrics are exempt so that
 /// they respond while the API is busy.
 async fn limit_calls(permits: State<Arc<Semaphore>>, request: Request, next: Next) -> Result<Response, ApiError> {
+    let detail = if request.method().is_safe() {
+        "The store did not answer within a minute, and nothing was changed. The `oncekey` command has a longer limit."
+    } else {
+        "The call timed out. A change may have been applied; check the records before retrying."
+    };
     let call = async {
         // Acquiring cannot fail because the semaphore is never closed.
         let _permit = permits.acquire().await;
         next.run(request).await
     };
-    let detail = "The call timed out. A change may have been applied; check the records before retrying.";
     timeout(CALL_TIMEOUT, call).await.map_err(|_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, detail))
 }

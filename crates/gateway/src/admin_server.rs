@@ -13,8 +13,8 @@ use tokio::sync::watch;
 
 use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
 use crate::admin::{
-    Access, AdminOptions, Monitor, NodeHandle, Readiness, Tokens, install_metrics, publish_build, publish_reload,
-    router,
+    Access, AdminOptions, KnownSources, Monitor, NodeHandle, Readiness, Tokens, install_metrics, publish_build,
+    publish_reload, router,
 };
 use crate::config::Settings;
 use crate::error::Error;
@@ -28,6 +28,7 @@ pub(crate) struct AdminServer {
     /// Whether the address is a loopback address, which affects the access policy.
     pub(crate) loopback: bool,
     pub(crate) access: watch::Sender<Access>,
+    pub(crate) sources: watch::Sender<KnownSources>,
     pub(crate) readiness: watch::Sender<Readiness>,
     router: watch::Sender<Router>,
     metrics: PrometheusHandle,
@@ -38,7 +39,12 @@ pub(crate) struct AdminServer {
 impl AdminServer {
     /// Installs the metrics recorder and serves health checks, so that waiting for the store is not
     /// mistaken for a hang.
-    pub(crate) fn start(listener: TcpListener, tokens: Tokens, background: Background) -> Result<Self, Error> {
+    pub(crate) fn start(
+        listener: TcpListener,
+        tokens: Tokens,
+        sources: KnownSources,
+        background: Background,
+    ) -> Result<Self, Error> {
         let metrics = install_metrics().map_err(Error::failed)?;
         publish_build(VERSION);
         publish_reload(true);
@@ -46,7 +52,8 @@ impl AdminServer {
         let access = watch::Sender::new(admin_access(tokens, loopback)?);
         let router = watch::Sender::new(crate::admin::startup_router());
         background.spawn_graceful(|stop| crate::admin::serve(listener, router.subscribe(), stop));
-        Ok(Self { loopback, access, readiness: watch::Sender::new(Readiness::Starting), router, metrics, background })
+        let (sources, readiness) = (watch::Sender::new(sources), watch::Sender::new(Readiness::Starting));
+        Ok(Self { loopback, access, sources, readiness, router, metrics, background })
     }
 
     /// Starts serving metrics, the admin API and the dashboard. See [`AdminOptions::has_proxy`].
@@ -66,6 +73,7 @@ impl AdminServer {
         let options = AdminOptions {
             monitor,
             access: self.access.subscribe(),
+            sources: self.sources.subscribe(),
             store_timeout: settings.store_timeout.value,
             metrics: self.metrics.clone(),
             readiness: self.readiness.subscribe(),

@@ -38,7 +38,7 @@ use std::sync::Arc;
 
 use oncekey_store::encryption::Keys;
 
-use crate::admin::{AdminToken, Tokens};
+use crate::admin::{AdminToken, KnownSources, Tokens};
 pub(crate) use address::{Jwks, StoreUrl, UpstreamUrl, is_loopback};
 pub use diagnostic::ConfigError;
 pub(crate) use diagnostic::Diagnostic;
@@ -142,6 +142,14 @@ impl Config {
 
     fn read_secret(&self, setting: &str, secret: &SecretRef) -> Result<String, Diagnostic> {
         secret.read(&self.sources.environment).map_err(|message| self.diagnostic(setting, message))
+    }
+
+    /// Returns the scope sources that a search for a scope and key tries first.
+    pub(crate) fn known_sources(&self) -> KnownSources {
+        let routes = self.routes.iter();
+        KnownSources::new(
+            routes.flat_map(|route| route.scope.iter().map(|source| (source.to_string(), route.endpoint.clone()))),
+        )
     }
 
     /// Reads the admin tokens.

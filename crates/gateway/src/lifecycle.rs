@@ -126,7 +126,7 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
     let mut signals = Signals::listen()?;
     let listener = bind("admin.listen", *admin_listen).await?;
     let address = listener.local_addr().map_err(Error::failed)?;
-    let admin = AdminServer::start(listener, tokens, Background::default())?;
+    let admin = AdminServer::start(listener, tokens, config.known_sources(), Background::default())?;
     if matches!(*admin.access.borrow(), Access::HealthOnly) {
         tracing::warn!("without `admin.token`, a non-loopback address serves health and metrics only");
     }
@@ -205,7 +205,7 @@ impl Gateway {
     ) -> Result<Self, Error> {
         let settings = &config.settings;
         let Credentials { admin_tokens, tls, .. } = credentials;
-        let admin = AdminServer::start(admin, admin_tokens, Background::default())?;
+        let admin = AdminServer::start(admin, admin_tokens, config.known_sources(), Background::default())?;
         let (node, verifier) = Self::wait_for_dependencies(&config, keys, &tls, admin, startup).await?;
         let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone(), startup.drain.clone());
         let handler = startup.serve(factory.build(&config, verifier.as_ref(), &tls)?, &node.engine, settings, &tls);
@@ -276,6 +276,7 @@ impl Gateway {
         // and leave a mix of old and new settings.
         engine.reconfigure(&engine_settings(&config.settings));
         admin.access.send_replace(access);
+        admin.sources.send_replace(config.known_sources());
         self.verifier = verifier;
         self.handler.replace(handler);
         self.tls.send_modify(|running| running.update_from(credentials.tls));

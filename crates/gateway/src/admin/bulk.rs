@@ -100,7 +100,7 @@ async fn run(
     let deadline = Instant::now() + TIME_LIMIT;
     // A search for rare records may take longer than an ordinary store call.
     let search = Session { timeout: TIME_LIMIT, ..session };
-    let mut change = search.call(Change::find(search, action, filter, MAX_RECORDS)).await??;
+    let mut change = search.read(Change::find(search, action, filter, MAX_RECORDS)).await??;
     if !is_dry_run && let Err(error) = change.apply(session, &operator, Some(deadline)).await {
         let ApiError { status, detail } = error.into();
         let progress = format!("{} of {} records were changed", change.changed.len(), change.matched.len());

@@ -29,7 +29,7 @@ pub(crate) async fn audit(admin: Admin, uri: Uri) -> ApiResult<AuditListView> {
     let id = params.parse("id", "an operation ID", |text| text.parse().ok())?;
     let filter = AuditFilter { id, scope: params.text("scope")?, key: params.text("key")? };
     let (cursor, limit) = params.page(uri.path())?;
-    let page = admin.session().call(admin.store.audit_log(&filter, cursor, limit)).await?;
+    let page = admin.store.audit_log(&filter, cursor, limit).await?;
     let next = page.next.map(|cursor| encode_cursor(uri.path(), &cursor));
     Ok(Json(AuditListView { entries: page.entries.into_iter().map(AuditView::new).collect(), next }))
 }
@@ -53,6 +53,6 @@ pub(crate) async fn sweep(admin: Admin, caller: Extension<Caller>, body: Body) -
     responses((status = 200, description = "The statistics.", body = StatsView)),
 )]
 pub(crate) async fn stats(admin: Admin) -> ApiResult<StatsView> {
-    let stats = admin.session().call(admin.store.count()).await?;
+    let stats = admin.store.count().await?;
     Ok(Json(StatsView::new(stats, &admin.guarantees.borrow(), &admin.store)))
 }

@@ -9,6 +9,7 @@ use oncekey_store::StoreHandle;
 use tokio::sync::watch;
 
 use crate::admin::access::Access;
+use crate::admin::lookup::KnownSources;
 use crate::admin::monitor::{Monitor, Readiness};
 use crate::admin::session::{NodeHandle, Session};
 use crate::admin::view::Guarantees;
@@ -20,7 +21,7 @@ pub(crate) type Admin = State<Arc<AdminOptions>>;
 pub struct AdminOptions {
     /// The record store.
     pub store: StoreHandle,
-    /// Time limit for one store call. A timeout results in a 503 response.
+    /// Time limit for one store call, unless it may scan. A timeout results in a 503 response.
     pub store_timeout: Duration,
     /// The recorder that `/metrics` shows; see [`crate::admin::install_metrics`].
     pub metrics: PrometheusHandle,
@@ -30,6 +31,8 @@ pub struct AdminOptions {
     pub guarantees: watch::Receiver<Guarantees>,
     /// The access policy.
     pub access: watch::Receiver<Access>,
+    /// The scope sources of the current routes.
+    pub sources: watch::Receiver<KnownSources>,
     /// The history of the metrics, and the health derived from it.
     pub monitor: Arc<Monitor>,
     /// The running node.

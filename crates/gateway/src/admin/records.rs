@@ -34,7 +34,8 @@ pub(crate) async fn list(admin: Admin, uri: Uri) -> ApiResult<ListView> {
     let names = ["scope", "key", "state", "status", "route", "older_than", "limit", "cursor"];
     let params = Params::from_query(&uri, &names)?;
     let (cursor, limit) = params.page(uri.path())?;
-    let (records, next) = admin.session().list(&params.filter()?, cursor, limit).await?;
+    let sources = admin.sources.borrow().clone();
+    let (records, next) = admin.session().search(&sources, &params.filter()?, cursor, limit).await?;
     Ok(Json(ListView { records, next: next.map(|cursor| encode_cursor(uri.path(), &cursor)) }))
 }
 

@@ -1,6 +1,10 @@
 //! Reads and maintenance on behalf of an operator. The API and the CLI share them, so that they behave
 //! the same.
+//!
+//! A read that may scan the store, or wait behind a scan, has no time limit here. `store_timeout` is meant for one
+//! record, and would fail every search of a large store. The admin API limits each of its calls to a minute.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use oncekey_core::{OperationId, Timestamp};
@@ -8,6 +12,7 @@ use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHand
 use tokio::time::timeout;
 
 use crate::admin::history;
+use crate::admin::lookup::KnownSources;
 use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, SweepView, UnmatchedPath};
 
 /// The number of records or audit entries per store call. Small enough not to delay claims.
@@ -32,7 +37,7 @@ pub trait NodeHandle: Send + Sync {
 #[derive(Clone, Copy)]
 pub(crate) struct Session<'a> {
     pub(crate) store: &'a StoreHandle,
-    /// The time limit for each store call.
+    /// The time limit for each store call that does not scan.
     pub(crate) timeout: Duration,
     /// `None` in a command. It does not run long enough to notice a jump of the store's clock, so it always
     /// trusts that clock.
@@ -50,8 +55,40 @@ impl<'a> Session<'a> {
         timeout(self.timeout, call).await.map_err(|elapsed| StoreError::MayHaveBeenApplied(elapsed.into()))?
     }
 
+    /// Like [`Self::call`], for a call that changes nothing.
+    pub(crate) async fn read<T>(self, call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+        timeout(self.timeout, call).await.map_err(|elapsed| StoreError::NotApplied(elapsed.into()))?
+    }
+
     fn trusts_clock(self) -> bool {
         self.node.is_none_or(NodeHandle::trusts_clock)
+    }
+
+    /// Like [`Self::list`], but first tries the IDs that `sources` can compute, and scans only if none of them matches.
+    ///
+    /// A match hides the records that have the same scope and key from an unknown source, so changes must use `list`.
+    pub(crate) async fn search(
+        self,
+        sources: &KnownSources,
+        filter: &Filter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<(Vec<RecordView>, Option<Cursor>), StoreError> {
+        let ids = sources.ids(self.store.namespace(), filter);
+        if cursor.is_none() && !ids.is_empty() {
+            let mut found = self.read(self.store.get_many(&ids)).await?;
+            found.sort_by_key(|found| Reverse(found.record.times.started));
+            let records: Vec<_> = found
+                .iter()
+                .filter(|found| filter.matches(found))
+                .filter_map(|found| RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()))
+                .collect();
+            // Only a scan has a cursor for a second page.
+            if (1..=limit as usize).contains(&records.len()) {
+                return Ok((records, None));
+            }
+        }
+        self.list(filter, cursor, limit).await
     }
 
     /// Returns up to `limit` unexpired records and the cursor of the next page.
@@ -66,7 +103,7 @@ impl<'a> Session<'a> {
         // The store also lists expired records. One read could therefore give a short or empty page, so
         // keep reading until the page is full.
         loop {
-            let page = self.call(self.store.list(filter, cursor, missing)).await?;
+            let page = self.store.list(filter, cursor, missing).await?;
             for listed in page.records {
                 if let Some(view) = RecordView::new(&listed.record, listed.now, listed.owner_alive, self.trusts_clock())
                 {
@@ -83,12 +120,12 @@ impl<'a> Session<'a> {
 
     /// Returns a record with its history, or `None` if it does not exist or has expired.
     pub(crate) async fn show(self, id: OperationId, with_response: bool) -> Result<Option<RecordDetail>, StoreError> {
-        let Some(found) = self.call(self.store.get(id)).await? else { return Ok(None) };
+        let Some(found) = self.read(self.store.get(id)).await? else { return Ok(None) };
         let Some(record) = RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()) else {
             return Ok(None);
         };
         let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
-        let audit_log = self.call(self.store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES)).await?;
+        let audit_log = self.store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES).await?;
         let history = history::history(&found, record.state, &audit_log.entries);
         let response = with_response.then(|| found.response.as_deref().map(ResponseView::new));
         Ok(Some(RecordDetail { record, history, response }))

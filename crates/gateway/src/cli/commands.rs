@@ -6,6 +6,7 @@ use std::path::Path;
 use oncekey_store::pasted::display_path;
 use oncekey_store::{AuditFilter, Filter, Operator, StoreHandle};
 
+use crate::admin::KnownSources;
 use crate::admin::changes::{self, RecordAction};
 use crate::admin::resolution::parse_response;
 use crate::cli::arguments::{Arguments, AuditArguments, Command, CopyArguments, RecordsCommand, ResolveAs};
@@ -46,7 +47,8 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         Command::Copy(arguments) => copy(arguments, &sources, console).await,
         Command::Records(command) => {
             let user = operator::current_user(&sources.environment);
-            records(command, open_and_name_store(&load(&sources)?), user, console).await
+            let config = load(&sources)?;
+            records(command, open_and_name_store(&config), &config.known_sources(), user, console).await
         }
         Command::Health => operator::health(load(&sources)?.settings.admin_listen, console).await,
         Command::Sweep { reason } => {
@@ -125,6 +127,7 @@ fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, Erro
 pub(crate) async fn records(
     command: RecordsCommand,
     store: impl Future<Output = Result<StoreHandle, Error>>,
+    sources: &KnownSources,
     user: String,
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
@@ -133,7 +136,7 @@ pub(crate) async fn records(
             let filter = Filter { recorded_errors: status.is_some(), ..filter.into() };
             operator::list(&store.await?, &filter, console).await
         }
-        RecordsCommand::Show { record, body } => operator::show(&store.await?, record, body, console).await,
+        RecordsCommand::Show { record, body } => operator::show(&store.await?, sources, record, body, console).await,
         RecordsCommand::Resolve { selection, outcome, response, change } => {
             let operator = audit_operator(user, change.reason.clone())?;
             let action = read_resolution(outcome, response.as_deref())?;

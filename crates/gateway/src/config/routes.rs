@@ -5,10 +5,11 @@ use std::time::Duration;
 use http::HeaderName;
 use oncekey_core::policy::Policy;
 use oncekey_core::problem::{ProblemFormat, Profile};
-use oncekey_core::{GuaranteeLevel, KeySource, Recipe};
+use oncekey_core::{GuaranteeLevel, KeySource, Recipe, normalize_path};
 use oncekey_tower::internal::Routes;
 use oncekey_tower::{ResponseOptions, Route, RouteError};
 
+use crate::admin::Endpoint;
 use crate::config::layers::{Layers, RouteSection};
 use crate::config::settings::{KeyPolicy, Mode, RouteSettings, Settings};
 use crate::config::{Diagnostic, ScopeConfig};
@@ -20,6 +21,8 @@ pub(crate) struct RouteConfig {
     pub(crate) route: Route,
     /// The scope sources, in order of preference.
     pub(crate) scope: Vec<ScopeConfig>,
+    /// What the route appends to those sources in its records.
+    pub(super) endpoint: Endpoint,
     /// The minimum guarantee level required to start.
     pub(crate) min_guarantee: Option<GuaranteeLevel>,
 }
@@ -68,6 +71,12 @@ fn check_conflicts(routes: &[RouteConfig], layers: &Layers) -> Result<(), Diagno
 
 fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings) -> RouteConfig {
     let profile = settings.profile(top);
+    let endpoint = match &settings.path {
+        _ if profile == Profile::Webhook => Endpoint::Variable,
+        _ if !settings.scope_by_path => Endpoint::None,
+        Some(path) if !path.contains('{') => Endpoint::Fixed(normalize_path(path).into_owned()),
+        _ => Endpoint::Variable,
+    };
     let recipe = Recipe::new(&settings.fingerprint_headers).expect("the headers were validated");
     let mut route = settings
         .path
@@ -100,7 +109,12 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
     if settings.mode.value == Mode::Shadow {
         route = route.shadow();
     }
-    RouteConfig { route, scope: settings.scope, min_guarantee: settings.min_guarantee.map(|level| level.value) }
+    RouteConfig {
+        route,
+        scope: settings.scope,
+        endpoint,
+        min_guarantee: settings.min_guarantee.map(|level| level.value),
+    }
 }
 
 fn policy(route: &RouteSettings) -> Policy {

@@ -38,6 +38,7 @@ async function main() {
   await resolvesRecordByKeyboard(page);
   await rendersUntrustedContentAsText(page);
   await opensRecordById(page);
+  await showsRunningSearch(page);
   await purgesRecord(page);
   await countsWhatBulkPurgeSkips(page);
   await resolvesInBulkAfterDryRun(page);
@@ -102,6 +103,20 @@ async function opensRecordById(page) {
   await page.keyboard.press("Enter");
   await page.locator("#record .details", { hasText: untrustedId }).waitFor();
   await page.getByLabel("Close").click();
+}
+
+async function showsRunningSearch(page) {
+  let release;
+  const gate = new Promise((resolve) => { release = resolve; });
+  await page.route(/scope=acc-other/, (route) => gate.then(() => route.continue()), { times: 1 });
+  await page.getByLabel("Scope", { exact: true }).fill("acc-other");
+  await page.keyboard.press("Enter");
+  await page.locator("#records-message", { hasText: "Searching…" }).waitFor();
+  assert.ok(await page.locator("#records").isHidden());
+  await page.screenshot({ path: `${screenshots}/searching.png` });
+  release();
+  await page.locator("#records tbody tr", { hasText: "acc-other" }).waitFor();
+  assert.ok(await page.locator("#records-message").isHidden());
 }
 
 // The tests of long operations check these counts on the real API.

@@ -3,12 +3,17 @@
 import { byId, formValues } from "/dashboard/dom.js";
 
 const DEFAULT_TIMEOUT_MS = 15_000;
+/** Longer than the admin API's own limit of a minute, so that its answer arrives. */
+export const SCAN_TIMEOUT_MS = 65_000;
 const TOKEN_STORAGE_KEY = "oncekey-token";
 
 /** The open token prompt, which all requests that receive a 401 share. */
 let pendingToken = null;
 
 export const get = (path) => request("GET", path);
+
+/** Like `get`, for a request that may scan the store, or wait behind a scan. */
+export const getFromStore = (path) => request("GET", path, undefined, SCAN_TIMEOUT_MS);
 
 /** Sends a request and returns the parsed response. On a 401, prompts for a token and retries. */
 export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS) {

@@ -3,12 +3,9 @@
 // The form field `as` holds the chosen action: resolve an unknown outcome as `completed` or `failed`,
 // or `purge` (delete) the record.
 
-import { request } from "/dashboard/api.js";
+import { request, SCAN_TIMEOUT_MS } from "/dashboard/api.js";
 import { byId, formValues } from "/dashboard/dom.js";
 import { formatCount, formatNumber } from "/dashboard/format.js";
-
-/** Slightly longer than the server's own time limit for a call. */
-const BULK_TIMEOUT_MS = 65_000;
 
 /** The effect of each action, shown before the user confirms it. */
 const EFFECTS = {
@@ -62,7 +59,7 @@ export function openBulkDialog(searchValues, onChanged) {
   const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
   openDialog(options, async (values, dryRun, progress) => {
     const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";
-    const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, BULK_TIMEOUT_MS);
+    const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, SCAN_TIMEOUT_MS);
     if (dryRun) {
       const { matched, skipped, has_more: hasMore } = await sendBatch();
       const running = skipped ? ` ${formatCount(skipped, "running operation")} would be skipped.` : "";

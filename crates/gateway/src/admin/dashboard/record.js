@@ -1,6 +1,6 @@
 // The dialog that shows a record's details, history, response and available actions.
 
-import { get } from "/dashboard/api.js";
+import { getFromStore } from "/dashboard/api.js";
 import { isRecordedError, openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
 import { badge, button, byId, element, relativeTime, setPageParameter } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
@@ -39,7 +39,7 @@ export async function openRecord(id, onChanged) {
   const body = byId("record-body");
   body.replaceChildren("Loading…");
   try {
-    const record = await get(`/api/v1/records/${encodeURIComponent(id)}`);
+    const record = await getFromStore(`/api/v1/records/${encodeURIComponent(id)}`);
     const sections = [causeNotice, errorNotice, detailList, historySection, responseSection].map((section) => section(record));
     body.replaceChildren(...sections, actionBar(record, reload));
   } catch (error) {
@@ -87,7 +87,7 @@ function responseSection(record) {
   if (record.response_status === null) return "";
   const section = element("div");
   const load = async () => {
-    const { response } = await get(`/api/v1/records/${encodeURIComponent(record.id)}?body=true`);
+    const { response } = await getFromStore(`/api/v1/records/${encodeURIComponent(record.id)}?body=true`);
     const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
     section.replaceChildren(element("pre", [response.status, ...headers, "", formatBody(response)].join("\n")));
   };

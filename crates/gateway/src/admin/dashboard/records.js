@@ -1,11 +1,13 @@
 // The record search, and the queries for records that need attention.
 
-import { get } from "/dashboard/api.js";
+import { getFromStore } from "/dashboard/api.js";
 import { isRecordedError, openBulkDialog } from "/dashboard/change.js";
 import { button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
 import { formatExpiry, openRecord, stateBadge } from "/dashboard/record.js";
 
 const PAGE_SIZE = 20;
+/** A search that fails after this long is not repeated automatically. */
+const SLOW_SEARCH_MS = 30_000;
 const MAX_ATTENTION_RECORDS = 50;
 /** A record that has been processing for longer than this needs attention. */
 export const STUCK_MINUTES = 5;
@@ -17,7 +19,7 @@ let onChanged = null;
 
 function listRecords(filter, limit) {
   const params = Object.entries({ ...filter, limit }).filter(([, value]) => value);
-  return get(`/api/v1/records?${new URLSearchParams(params)}`);
+  return getFromStore(`/api/v1/records?${new URLSearchParams(params)}`);
 }
 
 /** Loads unknown outcomes and long-running operations. */
@@ -54,7 +56,10 @@ function searchRow(record) {
 
 /** Shows the first page of records that match the search form. */
 function search() {
-  current = { filter: formValues(byId("search")), cursor: null, failed: false };
+  const filter = formValues(byId("search"));
+  // Hide the results of another filter, which would look like the answer while the search is running.
+  if (JSON.stringify(filter) !== JSON.stringify(current?.filter)) byId("records").hidden = byId("more").hidden = true;
+  current = { filter, cursor: null, failed: false };
   return loadPage();
 }
 
@@ -66,21 +71,26 @@ export function searchIfNeeded() {
 
 async function loadPage() {
   const request = current;
+  const message = byId("records-message");
+  // An automatic repetition keeps the error on the page.
+  if (!request.failed) message.textContent = "Searching… In a large store, this can take up to a minute.";
+  message.hidden = false;
   request.failed = false;
+  const hasFilter = Object.values(request.filter).some((value) => value);
+  const started = performance.now();
   byId("more").disabled = true;
   const page = await listRecords({ ...request.filter, cursor: request.cursor }, PAGE_SIZE).catch((error) => ({ error }));
   if (request !== current) return;
   const rows = byId("records").tBodies[0];
   if (request.cursor === null) rows.replaceChildren();
   if (page.error) {
-    // An invalid filter would fail again.
-    request.failed = page.error.status !== 400;
+    // An invalid filter would fail again. So would a scan that ran out of time, and it would keep the store busy.
+    const wasSlowScan = hasFilter && performance.now() - started > SLOW_SEARCH_MS;
+    request.failed = page.error.status !== 400 && !wasSlowScan;
   } else {
     rows.append(...page.records.map(searchRow));
     request.cursor = page.next;
   }
-  const hasFilter = Object.values(request.filter).some((value) => value);
-  const message = byId("records-message");
   message.textContent = page.error?.message ?? (hasFilter ? "No matching records." : "The store has no records yet.");
   message.hidden = !page.error && rows.rows.length > 0;
   byId("records").hidden = rows.rows.length === 0;

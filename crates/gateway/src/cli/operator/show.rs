@@ -3,6 +3,7 @@
 use oncekey_core::OperationId;
 use oncekey_store::{Filter, StoreHandle};
 
+use crate::admin::KnownSources;
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::{BodyView, EventView, RecordView, ResponseView};
 use crate::cli::arguments::RecordSelector;
@@ -12,6 +13,7 @@ use crate::error::Error;
 /// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
     store: &StoreHandle,
+    sources: &KnownSources,
     RecordSelector { id, scope, key }: RecordSelector,
     with_response: bool,
     console: &mut Console<'_>,
@@ -19,7 +21,7 @@ pub(crate) async fn show(
     let session = Session::for_command(store);
     let id = match id {
         Some(id) => id,
-        None => find_unique(store, &Filter { scope, key, ..Filter::default() }).await?,
+        None => find_unique(session, sources, &Filter { scope, key, ..Filter::default() }).await?,
     };
     let not_found = || Error::failed(format_args!("No record has the ID {id}."));
     let view = session.show(id, with_response).await?.ok_or_else(not_found)?;
@@ -35,8 +37,8 @@ pub(crate) async fn show(
 
 /// Returns the ID of the only matching record. A scope value and key can match several records,
 /// because equal values from different sources are different scopes.
-async fn find_unique(store: &StoreHandle, filter: &Filter) -> Result<OperationId, Error> {
-    match Session::for_command(store).list(filter, None, PAGE_SIZE).await?.0.as_slice() {
+async fn find_unique(session: Session<'_>, sources: &KnownSources, filter: &Filter) -> Result<OperationId, Error> {
+    match session.search(sources, filter, None, PAGE_SIZE).await?.0.as_slice() {
         [] => Err(Error::failed("No record has this scope and key.")),
         [record] => Ok(record.id),
         several => {

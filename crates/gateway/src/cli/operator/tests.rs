@@ -15,6 +15,7 @@ use serde_json::Value;
 use crate::cli::arguments::{Arguments, Command};
 use crate::cli::commands;
 use crate::cli::console::Console;
+use crate::config::load;
 use crate::error::{Error, ExitStatus};
 
 fn fixture() -> Fixture {
@@ -92,12 +93,13 @@ impl TestConsole {
 /// Runs `oncekey records ARGS` as a user whose name needs escaping.
 async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>) -> Output {
     let args = ["oncekey", "records"].into_iter().chain(args.split(' ')).map(Into::into);
-    let Arguments { command, json, .. } = Arguments::parse_args(args).unwrap();
+    let Arguments { command, sources, json, .. } = Arguments::parse_args(args).unwrap();
     let console = TestConsole { json, input };
     let Command::Records(command) = command else { unreachable!() };
     let store = std::future::ready(Ok(fixture.store.clone()));
     let user = "al'ice \u{202e}(uid 1000)".to_owned();
-    console.run(async |console| commands::records(command, store, user, console).await).await
+    let sources = load(&sources).unwrap().known_sources();
+    console.run(async |console| commands::records(command, store, &sources, user, console).await).await
 }
 
 /// Runs `oncekey records ARGS` without a terminal and checks that it succeeds.

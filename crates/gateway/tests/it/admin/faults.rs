@@ -106,3 +106,34 @@ async fn stalled_body_times_out() {
     let request = request.header("content-type", "application/json").body(endless).unwrap();
     assert_eq!(send_request(&router, request).await.status, 503);
 }
+
+#[tokio::test(start_paused = true)]
+async fn search_for_a_scope_and_key_needs_no_scan() {
+    let fixture = fixture().await;
+    let id = fixture.completed("k-1").await;
+    let found = fixture.get("/api/v1/records?scope=acc-1&key=k-1").await.json();
+    assert_eq!(found["records"][0]["id"], id.to_string());
+    assert_eq!(fixture.store.calls(Op::List), 0);
+
+    let is_empty = async |path| fixture.get(path).await.json()["records"] == serde_json::json!([]);
+    assert!(is_empty("/api/v1/records?scope=acc-1&key=k-1&state=unknown").await);
+    fixture.clock.advance(Duration::from_hours(48));
+    assert!(is_empty("/api/v1/records?scope=acc-1&key=k-1").await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn scan_may_take_a_minute_and_reports_no_change() {
+    let fixture = fixture().await;
+    for (op, path) in
+        [(Op::List, "/api/v1/records?key=k"), (Op::AuditLog, "/api/v1/audit?key=k"), (Op::Count, "/api/v1/stats")]
+    {
+        let gate = fixture.store.hold_before(op);
+        let mut slow = Box::pin(fixture.get(path));
+        assert!(timeout(Duration::from_secs(59), &mut slow).await.is_err(), "{path}");
+        gate.open();
+        assert_eq!(slow.await.status, 200, "{path}");
+
+        fixture.store.hold_before(op);
+        assert!(fixture.get(path).await.detail().contains("nothing was changed"), "{path}");
+    }
+}

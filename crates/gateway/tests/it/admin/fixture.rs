@@ -17,7 +17,7 @@ use oncekey_core::{
     Cause, Event, Fingerprint, GuaranteeLevel, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token,
 };
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
-use oncekey_gateway::admin::{Access, AdminOptions, Monitor, NodeHandle, Readiness, router};
+use oncekey_gateway::admin::{Access, AdminOptions, Endpoint, KnownSources, Monitor, NodeHandle, Readiness, router};
 use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
 use oncekey_testkit::store::FaultyStore;
 use oncekey_testkit::store::samples::identity;
@@ -65,6 +65,7 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
         readiness: ready,
         guarantees,
         access: watch::channel(access).1,
+        sources: watch::channel(KnownSources::new([("header:X-Account-Id".to_owned(), Endpoint::None)])).1,
         monitor: Monitor::new(Arc::new(SystemClock)),
         node: Arc::new(TestNode { invalidated: Arc::clone(&invalidated), trusts_clock: Arc::clone(&trusts_clock) }),
         has_proxy: true,

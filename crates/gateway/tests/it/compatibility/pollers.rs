@@ -24,7 +24,7 @@ async fn standard_poller_reports_the_result_of_the_payment() {
         ("unknown", "502", "Failed 504"),
         ("moved", "307", "Failed 404"),
         ("moved-permanently", "308", "Failed 404"),
-        ("see-other", "303", "Succeeded 201"),
+        ("see-other", "303", "Succeeded 200"),
     ];
     let payments = cases.iter().map(async |&(key, upstream_status, expected)| {
         let mut command = Command::new(python().expect("Python"));

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use oncekey_store::{Filter, Outcome};
-use oncekey_testkit::store::samples;
+use oncekey_testkit::store::{Op, samples};
 use serde_json::{Value, json};
 
-use super::{TEXT, fixture, insert_record, records, try_records};
+use super::{TEXT, faulty_fixture, fixture, insert_record, records, try_records};
 use crate::cli::console::Console;
 use crate::cli::operator::list;
 use crate::error::ExitStatus;
@@ -110,6 +110,21 @@ async fn show_by_key_requires_unique_match() {
     let output = try_records(&fixture, "show --scope acc-1 --key k-1", None).await;
     assert_eq!(output.status, ExitStatus::Failed);
     assert!(output.error.contains(&id.to_string()) && output.error.contains(&other.id().to_string()), "{output:?}");
+}
+
+#[tokio::test]
+async fn show_by_key_scans_only_for_ids_that_it_cannot_compute() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let routes = "[[route]]\nscope = ['jwt:sub']\n[[route]]\npath = '/Carts'\nscope_by_path = true";
+    std::fs::write(&file, routes).unwrap();
+    let show = format!("show --scope acc-1 --key k-1 --json --config {}", file.path().display());
+    for (source, scans) in [("jwt:sub", 0), ("sql", 0), ("header:X-Account-Id /carts", 0), ("cookie:former", 1)] {
+        let (fixture, store) = faulty_fixture();
+        let identity = samples::with_scope(&samples::identity("acc-1", "k-1"), source, "acc-1");
+        fixture.store.claim(samples::claim(&identity, samples::owner())).await.unwrap();
+        assert_eq!(records(&fixture, &show).await.json()["id"], identity.id().to_string());
+        assert_eq!(store.calls(Op::List), scans, "{source}");
+    }
 }
 
 #[tokio::test]
