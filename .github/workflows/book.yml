@@ -1,4 +1,4 @@
-# Publishes the book on GitHub Pages. CONTRIBUTING.md describes the repository setting that this needs.
+# Publishes the book on GitHub Pages. RELEASING.md describes the repository setting that this needs.
 name: Book
 
 on:

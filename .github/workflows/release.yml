@@ -1,10 +1,12 @@
 # Builds a draft release for a tag such as v0.1.0, and publishes the packages after approval.
-# CONTRIBUTING.md describes the repository settings that this workflow needs.
+# A manual run builds and tests everything, and publishes nothing.
+# RELEASING.md describes the repository settings that this workflow needs.
 name: Release
 
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -23,7 +25,16 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
+      # The packages link to this address, and the chart pulls the image that is named after it.
+      - name: Check that Cargo.toml names this repository
+        run: |
+          address=$(cargo metadata --no-deps --format-version 1 | jq -r '.packages[] | select(.name == "oncekey") | .repository')
+          if [[ $address != "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" ]]; then
+            echo "::error::set repository in Cargo.toml to $GITHUB_SERVER_URL/$GITHUB_REPOSITORY; see RELEASING.md"
+            exit 1
+          fi
       - name: Check that the tag matches the crate version
+        if: github.event_name == 'push'
         run: |
           version=$(cargo metadata --no-deps --format-version 1 | jq -r '.packages[] | select(.name == "oncekey") | .version')
           if [[ $GITHUB_REF_NAME != "v$version" ]]; then
@@ -93,6 +104,8 @@ jobs:
       run:
         shell: bash
     steps:
+      # Keep Git from converting line endings on Windows, because the wheel embeds SQL files.
+      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
@@ -122,7 +135,9 @@ jobs:
           path: target/packages
           if-no-files-found: error
 
+  # Every job that publishes needs this one, so a manual run ends here, even if it was started on a tag.
   draft:
+    if: github.event_name == 'push'
     needs: [packages, wheels]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
@@ -135,7 +150,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: |
-          # Both builds contain the chart and the schema. Keep one copy.
+          # Both builds contain the chart, the schema and the source distribution. Keep one copy.
           mkdir release
           cp arm64/oncekey* release
           cp amd64/oncekey* macos-*/*.whl windows-*/*.whl release
@@ -143,22 +158,35 @@ jobs:
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "oncekey ${GITHUB_REF_NAME#v}" \
             --notes "See CHANGELOG.md." release/*
 
+  # Each project has its own environment, because PyPI refuses the same pending publisher for two new projects.
   pypi:
     needs: draft
+    strategy:
+      fail-fast: false
+      matrix:
+        project: [oncekey, oncekey-cli]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
-    environment: release
+    environment: pypi-${{ matrix.project }}
     permissions:
       id-token: write
     steps:
       - uses: actions/download-artifact@v5
-      - run: mkdir dist && cp ./*/*.whl dist
+      - name: Select the project's files
+        env:
+          PROJECT: ${{ matrix.project }}
+        run: |
+          mkdir dist
+          cp ./*/"${PROJECT//-/_}"-*.whl dist
+          if [[ $PROJECT == oncekey ]]; then cp "amd64/oncekey-${GITHUB_REF_NAME#v}.tar.gz" dist; fi
       - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true # lets a rerun finish a partial upload
 
   crates:
     needs: draft
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     environment: release
     steps:
       - uses: actions/checkout@v5
@@ -170,11 +198,19 @@ jobs:
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
         run: |
-          pending=()
-          for crate in $(cargo metadata --no-deps --format-version 1 | jq -r '.packages[] | select(.publish != []) | .name'); do
-            cargo info --quiet --registry crates-io "$crate@${GITHUB_REF_NAME#v}" > /dev/null || pending+=(--package "$crate")
+          set -o pipefail
+          crates=$(cargo metadata --no-deps --format-version 1 | jq -r '.packages[] | select(.publish != []) | .name')
+          while true; do
+            pending=()
+            for crate in $crates; do
+              cargo info --quiet --registry crates-io "$crate@${GITHUB_REF_NAME#v}" > /dev/null || pending+=(--package "$crate")
+            done
+            if (( ${#pending[@]} == 0 )); then break; fi
+            if cargo publish --locked --no-verify "${pending[@]}" 2>&1 | tee "$RUNNER_TEMP/publish.log"; then break; fi
+            # crates.io accepts five new crates at once, and then one every ten minutes. Any other error ends the job.
+            grep --quiet 'status 429' "$RUNNER_TEMP/publish.log" || exit 1
+            sleep 610
           done
-          if (( ${#pending[@]} )); then cargo publish --locked --no-verify "${pending[@]}"; fi
 
   image:
     needs: draft
@@ -194,7 +230,7 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           for arch in amd64 arm64; do
             docker load --input "$arch"/oncekey-*-image-*.tar
-            docker tag "localhost/oncekey:$version" "$image-$arch"
+            docker tag "$image" "$image-$arch"
             docker push "$image-$arch"
           done
           docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"

@@ -23,6 +23,9 @@ use crate::{Result, tools};
 /// All crates of the workspace have the same version.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// The repository's address from the workspace's manifest. It may be empty.
+const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
+
 /// The oldest supported glibc, 2.28, is that of Debian 10 and Red Hat Enterprise Linux 8.
 const WHEEL_PLATFORM: &str = "manylinux_2_28";
 
@@ -32,6 +35,7 @@ const CONFIG_SCHEMA: &str = "docs/oncekey.schema.json";
 pub(crate) struct Packages {
     cli_wheel: PathBuf,
     python_wheel: PathBuf,
+    python_source: PathBuf,
     archive: PathBuf,
     image: PathBuf,
 }
@@ -48,6 +52,7 @@ pub(crate) fn build() -> Result<Packages> {
     let image = image::build(&binary, &output)?;
     fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
     let python_wheel = python::build(&maturin, &output)?;
+    let python_source = python::build_source(&maturin, &output)?;
     manifests::package_chart(&output)?;
     copy(&root().join(CONFIG_SCHEMA), &output.join("oncekey.schema.json"))?;
 
@@ -57,7 +62,7 @@ pub(crate) fn build() -> Result<Packages> {
     for name in names {
         println!("  {name} ({} kB)", output.join(&name).metadata()?.len().div_ceil(1000));
     }
-    Ok(Packages { cli_wheel, python_wheel, archive, image })
+    Ok(Packages { cli_wheel, python_wheel, python_source, archive, image })
 }
 
 /// Builds only the binary that the packages contain, replacing the contents of `target/packages`. Prints its path.
@@ -69,7 +74,7 @@ pub(crate) fn build_binary() -> Result {
     Ok(())
 }
 
-/// Builds and checks only the Python package, replacing the contents of `target/packages`.
+/// Builds and checks only the Python package's wheel, replacing the contents of `target/packages`.
 pub(crate) fn build_python_package() -> Result {
     let wheel = python::build(&tools::install_for_packaging()?, &empty_dir(root().join("target/packages"))?)?;
     python::check(&wheel, None)?;
@@ -77,11 +82,13 @@ pub(crate) fn build_python_package() -> Result {
     Ok(())
 }
 
-/// Installs and runs the wheels, the archive and the image, and checks the manifests and the crates.
+/// Installs and runs the Python packages, the archive and the image, and checks the manifests and the crates.
 pub(crate) fn check(packages: &Packages) -> Result {
     println!("== wheels ==");
     let venv = python::check(&packages.python_wheel, Some(&packages.cli_wheel))?;
     smoke_test::run_binary(&venv.join("bin/oncekey"))?;
+    println!("== source distribution ==");
+    python::check_source(&packages.python_source)?;
     println!("== archive ==");
     archive::check(&packages.archive)?;
     println!("== image ==");
@@ -190,4 +197,17 @@ fn normalize_permissions(directory: &Path) -> Result {
 /// Returns the Rust target of this machine, such as `x86_64-unknown-linux-gnu`.
 fn host_target() -> Result<String> {
     Ok(read(Command::new("rustc").args(["--print", "host-tuple"]))?.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn published_crates_inherit_the_repository() {
+        let metadata = workspace::metadata().unwrap();
+        for package in metadata["packages"].as_array().unwrap().iter().filter(|package| package["publish"].is_null()) {
+            assert_eq!(package["repository"], REPOSITORY, "add `repository.workspace = true` to {}", package["name"]);
+        }
+    }
 }

@@ -1,7 +1,7 @@
 # See docs/guides/kubernetes.md. You must set the store, `config.upstream` and a scope.
 
 image:
-  # The name that `cargo xtask dist` gives the image. Push it to your registry and set that name here.
+  # The name that `cargo xtask dist` gives the image. Change it to pull from your own registry.
   repository: localhost/oncekey
   # Defaults to the chart's appVersion.
   tag: ""

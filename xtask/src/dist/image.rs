@@ -10,7 +10,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use super::smoke_test::{self, Installation};
-use super::{VERSION, copy, file_names, licenses, normalize_permissions, scratch_dir, write};
+use super::{REPOSITORY, VERSION, copy, file_names, licenses, normalize_permissions, scratch_dir, write};
 use crate::Result;
 use crate::workspace::{read, root, run};
 
@@ -20,6 +20,14 @@ const SYSTEM_PACKAGES: [&str; 2] = ["ca-certificates", "libc6"];
 /// The machine's combined bundle is not used, because it may include private authorities.
 const PUBLIC_CERTIFICATES: &str = "/usr/share/ca-certificates/mozilla";
 
+/// Returns the name under which the release workflow pushes the image, or a local one if there is no repository.
+pub(super) fn name() -> String {
+    match REPOSITORY.strip_prefix("https://github.com/") {
+        Some(path) => format!("ghcr.io/{}:{VERSION}", path.to_lowercase()),
+        None => format!("localhost/oncekey:{VERSION}"),
+    }
+}
+
 /// Builds the image and saves it in `output`, in the format of `docker save`. Returns the file's path.
 pub(super) fn build(binary: &Path, output: &Path) -> Result<PathBuf> {
     let context = scratch_dir("image")?;
@@ -27,12 +35,13 @@ pub(super) fn build(binary: &Path, output: &Path) -> Result<PathBuf> {
     fs::create_dir(context.join("data"))?;
     normalize_permissions(&context)?;
 
-    let tag = format!("localhost/oncekey:{VERSION}");
+    let tag = name();
     let file = output.join(format!("oncekey-{VERSION}-image-{}.tar", std::env::consts::ARCH));
     let storage = Storage::new()?;
     let mut build = storage.buildah("build");
     // Unlike the Docker format, the OCI format cannot store a health check.
     build.args(["--isolation=chroot", "--format=docker", "--tag", &tag, &format!("--build-arg=VERSION={VERSION}")]);
+    build.arg(format!("--build-arg=REPOSITORY={REPOSITORY}"));
     run(build.arg("--file").arg(root().join("deploy/image/Containerfile")).arg(&context))?;
     run(storage.buildah("push").args(["--quiet", &tag, &format!("docker-archive:{}:{tag}", file.display())]))?;
     Ok(file)

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{CONFIG_SCHEMA, VERSION, scratch_dir};
+use super::{CONFIG_SCHEMA, VERSION, image, scratch_dir};
 use crate::Result;
 use crate::tools::{conda_install, install_manifest_validators};
 use crate::workspace::{read, root, run};
@@ -270,7 +270,7 @@ fn check_workflows() -> Result {
 }
 
 fn check_image(image: &Value) -> Result {
-    let expected = json!(format!("localhost/oncekey:{VERSION}"));
+    let expected = json!(image::name());
     ensure(*image == expected, &format!("a manifest uses the image {image} instead of {expected}"))
 }
 

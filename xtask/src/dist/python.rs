@@ -1,4 +1,5 @@
-//! The wheel of the Python package `oncekey`. One wheel serves every supported version of CPython.
+//! The Python package `oncekey`. One wheel serves every supported version of CPython, and the source distribution
+//! serves the platforms without a wheel, such as Alpine.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,6 +28,20 @@ pub(super) fn build(maturin: &Path, output: &Path) -> Result<PathBuf> {
     let wheel = build_wheel(maturin, &directory, "oncekey", output, &[]);
     fs::remove_file(directory.join(THIRD_PARTY_FILE))?;
     wheel
+}
+
+pub(super) fn build_source(maturin: &Path, output: &Path) -> Result<PathBuf> {
+    let mut maturin = Command::new(maturin.join("bin/maturin"));
+    run(maturin.current_dir(root().join("python")).args(["sdist", "--out"]).arg(output))?;
+    Ok(output.join(format!("oncekey-{VERSION}.tar.gz")))
+}
+
+/// Has pip compile and install the source distribution in a new environment, and imports it.
+pub(super) fn check_source(source: &Path) -> Result {
+    let venv = scratch_dir("source-check")?;
+    // Without this option, pip would install the wheel that it built from an earlier file with the same path.
+    run(tools::create_venv(Path::new("python3"), &venv)?.arg("--no-cache-dir").arg(source))?;
+    run(Command::new(venv.join("bin/python")).args(["-I", "-c", "import oncekey, oncekey._core"]))
 }
 
 /// Checks the wheel's files, installs it in a new environment and imports it. Returns that environment.
