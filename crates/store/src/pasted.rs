@@ -10,11 +10,12 @@ pub const HIDDEN: &str = "(hidden, because it may be a secret)";
 pub const PEM_START: &str = "-----BEGIN";
 
 /// Returns whether `text` has a format that holds secrets: PEM, a key in base64, a JSON object, several lines,
-/// or a URL with credentials. A plain token is not recognized, because it is also a normal file name.
+/// or a URL with a password. A plain token is not recognized, because it is also a normal file name.
 pub fn may_be_secret(text: &str) -> bool {
-    let has_credentials = text.contains("password=") || (text.contains("://") && text.contains('@'));
+    let user = text.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
+    let has_password = text.contains("password=") || user.is_some_and(|(user, _)| user.contains(':'));
     let is_json = text.trim_start().starts_with('{') && text.contains('"');
-    text.contains(PEM_START) || text.contains(['\n', '\r']) || has_credentials || is_json || is_base64_key(text)
+    text.contains(PEM_START) || text.contains(['\n', '\r']) || has_password || is_json || is_base64_key(text)
 }
 
 fn is_base64_key(text: &str) -> bool {

@@ -113,7 +113,7 @@ async function showsRunningSearch(page) {
   await page.keyboard.press("Enter");
   await page.locator("#records-message", { hasText: "Searching…" }).waitFor();
   assert.ok(await page.locator("#records").isHidden());
-  await page.screenshot({ path: `${screenshots}/searching.png` });
+  await page.screenshot({ path: `${screenshots}/searching.png`, fullPage: true });
   release();
   await page.locator("#records tbody tr", { hasText: "acc-other" }).waitFor();
   assert.ok(await page.locator("#records-message").isHidden());

@@ -99,24 +99,24 @@ async fn every_store_reports_method_path_and_cause() {
 
 #[tokio::test]
 async fn search_finds_every_record_of_a_scope_and_key() {
-    let (_upstream, gateway) = setup("").await;
+    let (_upstream, mut gateway) = setup("").await;
     let post = |path: &str| TestRequest::post(path.to_owned()).scope("acc-1").header("x-user", "acc-1").key("k");
-    let search = async |limit: u32| {
+    let search = async |gateway: &Gateway, limit: u32| {
         let page = gateway.admin_get(&format!("/api/v1/records?scope=acc-1&key=k&limit={limit}")).await.json();
         let paths: Vec<_> = page["records"].as_array().expect("records").iter().map(|record| &record["path"]).collect();
         (json!(paths), page["next"].is_string())
     };
     gateway.send(&post("/old").header("x-test-status", "307").header("x-test-header", "Location: /new")).await;
     gateway.send(&post("/new")).await;
-    assert_eq!(search(10).await, (json!(["/new", "/old"]), false));
-    assert_eq!(search(1).await, (json!(["/new"]), true));
+    assert_eq!(search(&gateway, 10).await, (json!(["/new", "/old"]), false));
+    assert_eq!(search(&gateway, 1).await, (json!(["/new"]), true));
 
     let routes = "[[route]]\n[[route]]\npath = '/notes'\nscope = ['header:X-User']\n";
     assert!(gateway.try_reload(routes).await.0);
     gateway.send(&post("/notes")).await;
-    assert_eq!(search(10).await.0, json!(["/notes", "/new", "/old"]));
+    assert_eq!(search(&gateway, 10).await.0, json!(["/notes", "/new", "/old"]));
 
     assert!(gateway.try_reload("[[route]]\n[[route]]\npath = '/carts/{id}'\nscope_by_path = true\n").await.0);
     gateway.send(&post("/carts/7")).await;
-    assert_eq!(search(10).await.0, json!(["/carts/7", "/notes", "/new", "/old"]));
+    assert_eq!(search(&gateway, 10).await.0, json!(["/carts/7", "/notes", "/new", "/old"]));
 }

@@ -253,7 +253,7 @@ async fn jwks_requires_an_issuer_or_an_audience() {
     let settings = format!("jwt.jwks = 'http://{}/jwks'\ndefaults.scope = ['jwt:sub']\n", issuer.address);
     let expected = ["requires `jwt.issuer` or `jwt.audience`", "forward authentication"];
 
-    let (_upstream, gateway) = setup(&format!("{settings}jwt.audience = 'orders'")).await;
+    let (_upstream, mut gateway) = setup(&format!("{settings}jwt.audience = 'orders'")).await;
     let (reloaded, log) = gateway.try_reload(&settings).await;
     assert!(!reloaded && log.iter().any(|line| line.contains(expected[0])), "{log:?}");
     assert_failure(&serve_to_exit("sqlite:oncekey.db", &settings), EXIT_USAGE, &expected);
