@@ -32,6 +32,12 @@ class LabelRow(Base):
     name: Mapped[str] = mapped_column(primary_key=True)
 
 
+class WalletRow(Base):
+    __tablename__ = "credits"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    balance: Mapped[int]
+
+
 @pytest.fixture
 def engine(database: Database) -> Engine:
     database.execute("CREATE TABLE orders (id serial PRIMARY KEY, tenant text)")
@@ -45,6 +51,21 @@ def define(sample: str, **names: object) -> Any:
     exec(sample, {"Any": Any, "Db": Db, **names}, defined)
     (function,) = defined.values()
     return function
+
+
+@pytest.mark.parametrize(("expires", "balance"), [(True, 80), (False, 90)])
+def test_flush_alone_loses_a_concurrent_debit(database: Database, engine: Engine, expires: bool, balance: int) -> None:
+    database.execute("CREATE TABLE credits AS SELECT 1 AS id, 100 AS balance")
+    (sample,) = samples(PAGE, "Commits")
+    create_order = define(sample if expires else sample.replace("db.expire_all()", ""), WalletRow=WalletRow)
+
+    def handler(db: Db) -> None:
+        loaded_by_authentication = db.get_one(WalletRow, 1)
+        database.execute("UPDATE credits SET balance = balance - 10")
+        create_order(db, loaded_by_authentication.id)
+
+    serve(engine, handler).post("/", headers=KEY).raise_for_status()
+    assert database.execute("SELECT balance FROM credits") == [(balance,)]
 
 
 def test_rollback_is_refused_and_a_savepoint_works(database: Database, engine: Engine) -> None:
