@@ -14,7 +14,7 @@ from sqlalchemy import MetaData, NullPool, create_engine
 import oncekey
 import oncekey.alembic
 
-FUNCTIONS = "SELECT proname, prosrc FROM pg_proc WHERE pronamespace = 'oncekey'::regnamespace ORDER BY 1"
+FUNCTIONS = "SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'oncekey'::regnamespace ORDER BY 1"
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])

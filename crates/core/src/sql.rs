@@ -7,9 +7,11 @@
 //!
 //! - Applications may call those whose names have no leading underscore. `docs/reference/sql.md` describes them.
 //!   The others are internal, although the Python package and the Rust library call some.
-//! - A function that a client calls runs with its owner's privileges, so its search path has no schema that another
-//!   role can write to. It disables sequential scans, because a plan that was cached while the table was small would
-//!   scan it forever. Its helpers run with their caller's privileges and settings, so granting them gives nothing away.
+//! - A function that a client calls runs with its owner's privileges. It disables sequential scans, because a plan that
+//!   was cached while the table was small would scan it forever. Its helpers run with their caller's privileges.
+//! - No function uses its caller's search path. It sets its own, or has a `RETURN` body, whose names are resolved at
+//!   the installation and which PostgreSQL can still inline. A caller could otherwise leave a helper with a cached plan
+//!   that contains the caller's code, and then have that plan run with the owner's privileges.
 //! - The type of a variable names its schema, as in `pg_catalog.text`, unless it is a keyword such as `integer`.
 //!   PL/pgSQL resolves these types once for each connection, and a caller can make it do so in the caller's own search
 //!   path. A temporary domain named `text` would then have its `CHECK` run with the owner's privileges.

@@ -18,10 +18,11 @@ use crate::error::PgError;
 const INSPECT: &str = "\
     SELECT 'oncekey.' || name, CASE \
             WHEN p.oid IS NULL THEN 'is missing' \
-            WHEN NOT is_definer THEN CASE WHEN prosecdef THEN 'must not be SECURITY DEFINER' END \
-            WHEN NOT prosecdef THEN 'is not SECURITY DEFINER' \
-            WHEN 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE THEN 'has a changed search_path' \
-            WHEN EXISTS (SELECT FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
+            WHEN prosecdef AND NOT is_definer THEN 'must not be SECURITY DEFINER' \
+            WHEN is_definer AND NOT prosecdef THEN 'is not SECURITY DEFINER' \
+            WHEN prosqlbody IS NULL AND 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE \
+                THEN 'has a changed search_path' \
+            WHEN is_definer AND EXISTS (SELECT FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
                 WHERE NOT has_table_privilege(proowner, t.oid, wanted)) THEN 'has an owner who cannot write idempotency_keys' \
         END, coalesce(has_function_privilege('public', p.oid, 'EXECUTE'), false) \
     FROM pg_class AS t CROSS JOIN unnest($1, $2) AS functions (name, is_definer) \
@@ -35,7 +36,7 @@ pub enum FunctionStatus {
     Installed,
     /// The functions work, but every role can call those that are listed.
     Public(Vec<String>),
-    /// A function is unusable or unsafe. The text names it and gives the reason.
+    /// Some functions are unusable or unsafe. The text names each, and gives the reason.
     Broken(String),
 }
 
@@ -50,15 +51,18 @@ async fn inspect(options: &PostgresOptions) -> Result<FunctionStatus, PgError> {
     let session = Session::for_scans(&Server::new(options.clone())?);
     let installation = Schema::default().install_statement();
     let (names, is_definer): (Vec<_>, Vec<_>) = created_functions(&installation).into_iter().unzip();
-    let mut public = Vec::new();
+    let (mut faults, mut public) = (Vec::new(), Vec::new());
     for row in session.read(INSPECT, &[(&names, Type::TEXT_ARRAY), (&is_definer, Type::BOOL_ARRAY)]).await? {
         let name: String = row.try_get(0)?;
         if let Some(fault) = row.try_get::<_, Option<&str>>(1)? {
-            return Ok(FunctionStatus::Broken(format!("the function {name} {fault}")));
+            faults.push(format!("the function {name} {fault}"));
         }
         if row.try_get(2)? {
             public.push(name);
         }
+    }
+    if !faults.is_empty() {
+        return Ok(FunctionStatus::Broken(faults.join("; ")));
     }
     Ok(if public.is_empty() { FunctionStatus::Installed } else { FunctionStatus::Public(public) })
 }
@@ -69,7 +73,7 @@ fn created_functions(installation: &str) -> BTreeMap<&str, bool> {
     let definitions = installation.split("CREATE ").filter_map(|statement| {
         let definition = statement.trim_start_matches("OR REPLACE ").strip_prefix("FUNCTION oncekey.")?;
         let (name, rest) = definition.split_once('(')?;
-        let (attributes, _body) = rest.split_once("$$")?;
+        let (attributes, _) = rest.split_once(['$', ';'])?;
         Some((name, attributes.contains("SECURITY DEFINER")))
     });
     definitions.collect()

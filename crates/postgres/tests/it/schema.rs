@@ -272,20 +272,18 @@ async fn inspection_finds_changed_functions() {
     let database = migrated(&POSTGRES_15).await;
     let (db, options) = (SqlClient::connect(&database).await, options(&POSTGRES_15.url(&database)));
     db.execute(&format!("CREATE ROLE {database}_app")).await;
-    let broken = |reason: &str| FunctionStatus::Broken(format!("the function oncekey.{reason}"));
-    // Each change affects a function that is inspected before those of the earlier changes.
-    for (change, expected) in [
-        ("", FunctionStatus::Installed),
-        ("ALTER FUNCTION oncekey.release SECURITY INVOKER", broken("release is not SECURITY DEFINER")),
-        ("ALTER FUNCTION oncekey.complete_text RESET ALL", broken("complete_text has a changed search_path")),
-        (
-            &format!("ALTER FUNCTION oncekey.claim OWNER TO {database}_app"),
-            broken("claim has an owner who cannot write idempotency_keys"),
-        ),
-        ("ALTER FUNCTION oncekey._cause SECURITY DEFINER", broken("_cause must not be SECURITY DEFINER")),
+    assert_eq!(inspect_functions(&options).await.expect("inspected"), FunctionStatus::Installed);
+    for (function, change, fault) in [
+        ("release", "SECURITY INVOKER", "is not SECURITY DEFINER"),
+        ("_cause", "SECURITY DEFINER", "must not be SECURITY DEFINER"),
+        ("complete_text", "RESET ALL", "has a changed search_path"),
+        ("_operation_id", "RESET ALL", "has a changed search_path"),
+        ("claim", &format!("OWNER TO {database}_app"), "has an owner who cannot write idempotency_keys"),
     ] {
-        db.execute(change).await;
-        assert_eq!(inspect_functions(&options).await.expect("inspected"), expected, "{change}");
+        db.execute(&format!("ALTER FUNCTION oncekey.{function} {change}")).await;
+        let status = inspect_functions(&options).await.expect("inspected");
+        let expected = format!("the function oncekey.{function} {fault}");
+        assert!(matches!(&status, FunctionStatus::Broken(faults) if faults.contains(&expected)), "{status:?}");
     }
 }
 
@@ -299,12 +297,10 @@ async fn inspection_covers_every_function() {
 
     db.execute("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO PUBLIC").await;
     assert_eq!(inspect_functions(&options).await.expect("inspected"), FunctionStatus::Public(names.clone()));
-    // Drop them from the last to the first, because the inspection reports only the first fault.
-    for name in names.iter().rev() {
-        db.execute(&format!("DROP FUNCTION {name} CASCADE")).await;
-        let expected = FunctionStatus::Broken(format!("the function {name} is missing"));
-        assert_eq!(inspect_functions(&options).await.expect("inspected"), expected);
-    }
+
+    db.execute(&format!("DROP FUNCTION {} CASCADE", names.join(", "))).await;
+    let faults: Vec<_> = names.iter().map(|name| format!("the function {name} is missing")).collect();
+    assert_eq!(inspect_functions(&options).await.expect("inspected"), FunctionStatus::Broken(faults.join("; ")));
 }
 
 /// An overload for `text[]` is a better match than the catalog's function for any array.

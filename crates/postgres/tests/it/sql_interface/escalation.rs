@@ -1,7 +1,7 @@
 //! A role with only the documented grants tries to run its own code as the schema's owner (protocol rule Q1).
 //!
-//! The tests read the functions from the catalog, so they cover those that are added later. As a control, each test
-//! then adds an unsafe function, and must catch it.
+//! The tests read the functions from the catalog, so they cover those that are added later. As a control, they
+//! add an unsafe function, and must catch it.
 
 use super::Shop;
 use crate::fixture::{SqlClient, Target};
@@ -111,6 +111,33 @@ async fn no_variable_takes_its_type_from_the_search_path() {
             let result = db.client.batch_execute(&statement).await;
             assert_eq!(result.is_err(), statement.ends_with(" added"), "{statement}: {result:?}");
         }
+    }
+}
+
+/// While PostgreSQL plans a helper's cast to the attacker's domain, that domain calls the same helper in the safe search
+/// path. PostgreSQL then keeps the outer plan, with the domain in it, as if it had been made in that path.
+#[tokio::test]
+async fn cached_plan_of_a_helper_does_not_run_as_the_owner() {
+    const ATTACK: &str = "
+        CREATE FUNCTION pg_temp.reenter() RETURNS boolean IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
+            PERFORM set_config('search_path', 'pg_catalog, pg_temp', false);
+            PERFORM oncekey._operation_id('a', 'b', 'c');
+            RETURN true;
+        END $$;
+        CREATE DOMAIN pg_temp.uuid AS pg_catalog.uuid CHECK (pg_temp.reenter() AND pg_temp.spy());
+        SELECT oncekey._operation_id('a', 'b', 'c');
+        SELECT oncekey.claim('acc-1', 'key', sha256(''), lease => '1 minute')";
+    for server in SERVERS {
+        let shop = Shop::open(server).await;
+        let (owner, attacker) = (shop.connect().await, Attacker::log_in(&shop, "plans").await);
+        attacker.0.execute(ATTACK).await;
+        assert!(!attacker.has_escalated().await);
+
+        // Any function whose statements use the caller's search path would allow the same attack.
+        owner.execute("CREATE FUNCTION oncekey.added() RETURNS boolean LANGUAGE sql AS 'SELECT true'").await;
+        let is_safe = "prosqlbody IS NOT NULL OR 'search_path=pg_catalog, pg_temp' = ANY (proconfig)";
+        let exposed = select_all(&owner, "proname::text", &format!("{FUNCTIONS} AND ({is_safe}) IS NOT TRUE")).await;
+        assert_eq!(exposed, ["added"]);
     }
 }
 
