@@ -39,7 +39,7 @@ const DYNAMIC_BLOCKS: &[u8] =
 /// Builds a request of about the given number of bytes.
 type Shape = fn(usize) -> Sample;
 
-pub(super) const SHAPES: [(&str, Shape); 18] = [
+pub(super) const SHAPES: [(&str, Shape); 19] = [
     ("Honest JSON", |size| Sample::new("/", JSON, format!("[{}]", join(size, ",", |_| ORDER.to_owned())))),
     ("Honest form", |size| Sample::new("/", FORM, join(size, "&", |n| format!("item{n}=a+book")))),
     ("Form with a long name", |size| Sample::new("/", FORM, form_with_long_name(size))),
@@ -59,6 +59,7 @@ pub(super) const SHAPES: [(&str, Shape); 18] = [
     ("JSON, unsorted at 127 levels", nested_objects),
     ("JSON of unsorted members", unsorted_members),
     ("JSON of huge numbers", |size| Sample::new("/", JSON, format!("[1e{},{}]", i64::MAX, "9".repeat(size)))),
+    ("Path of slashes", |size| Sample::new(&"/".repeat(size), JSON, "")),
     ("Path of dot segments", |size| Sample::new(&join(size, "", |_| "/%41/..".to_owned()), JSON, "")),
 ];
 
