@@ -7,7 +7,7 @@ from fastapi import BackgroundTasks
 from fastapi.responses import JSONResponse
 from harness import Database, in_background, is_replay, wait_until
 from sqlalchemy import Engine, NullPool, create_engine, event, text
-from sqlalchemy.exc import IntegrityError
+from sqlalchemy.exc import IntegrityError, OperationalError
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from test_guides import GUIDES, samples
 from test_host import run
@@ -66,6 +66,23 @@ def test_flush_alone_loses_a_concurrent_debit(database: Database, engine: Engine
 
     serve(engine, handler).post("/", headers=KEY).raise_for_status()
     assert database.execute("SELECT balance FROM credits") == [(balance,)]
+
+
+def test_debit_does_not_wait_for_the_foreign_key_of_another_order(database: Database, engine: Engine) -> None:
+    database.execute(
+        "CREATE TABLE credits (id int PRIMARY KEY, balance int); INSERT INTO credits VALUES (1, 100);"
+        "ALTER TABLE orders ADD wallet int DEFAULT 1 REFERENCES credits"
+    )
+    (sample,) = samples(PAGE, "Commits")
+    right, wrong = (
+        serve(engine, define(sample.replace("key_share=True", f"nowait=True, {rest}"), WalletRow=WalletRow))
+        for rest in ("key_share=True", "")
+    )
+    with engine.begin() as other_request:
+        other_request.execute(text("INSERT INTO orders DEFAULT VALUES"))
+        with pytest.raises(OperationalError, match="could not obtain lock"):
+            wrong.post("/?wallet_id=1", headers=KEY)
+        right.post("/?wallet_id=1", headers=KEY).raise_for_status()
 
 
 def test_rollback_is_refused_and_a_savepoint_works(database: Database, engine: Engine) -> None:

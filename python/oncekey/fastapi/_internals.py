@@ -127,6 +127,12 @@ class Route:
         reached = [use for argument in arguments for use in _in_solving_order(argument)]
         return [use for use in arguments if use.call is get_db] or [use for use in reached if use.call is get_db]
 
+    def async_users_of(self, get_db: Function) -> list[Any]:
+        """Returns the `async def` functions among the dependencies that take `get_db`, and a handler that uses it."""
+        users = [user.call for user in self._solved if any(use.call is get_db for use in user.dependencies)]
+        users += [self.endpoint] if self.uses_of(get_db) else []
+        return [user for user in users if _is_any(user, inspect.iscoroutinefunction, inspect.isasyncgenfunction)]
+
 
 def validate(parameters: list[Parameters], request: HTTPConnection) -> list[Any]:
     """Returns the errors that FastAPI finds in these parameters."""

@@ -177,6 +177,13 @@ def _warn_of_mistakes(table: RouteTable, protected: list[ProtectedRoute]) -> Non
     """
     for route in protected:
         route.warn_of_unused_session()
+    # Only warn, because such a function is harmless if it only reads.
+    if blocking := table.blocking_functions():
+        logger.warning(
+            "these `async def` functions get a synchronous session: %s; declare each that writes or locks rows with "
+            "`def`, or the worker freezes when it waits for a transactional route, whose commit needs the event loop",
+            ", ".join(blocking),
+        )
     unprotected = table.unprotected_writes()
     if unprotected and (not protected or any(route.protection.root.has_route_class for route in protected)):
         logger.warning(
