@@ -174,8 +174,13 @@ impl Routes {
     /// This selects the error format: clients of `POST /orders` expect the same one from
     /// `GET /orders`.
     pub fn closest(&self, method: &Method, path: &str) -> Option<&Route> {
-        let others = self.methods.iter().map(|(method, _)| method);
-        let matches = std::iter::once(method).chain(others).filter_map(|method| self.find(method, &[path]));
+        // Try only the normalized path, because no protection depends on the result. Calling `find` for each method
+        // would rewrite a hostile path about fifteen times.
+        let path = normalize_path(path);
+        let own = self.methods.iter().filter(|(candidate, _)| candidate == method);
+        let matches = own
+            .chain(&self.methods)
+            .filter_map(|(_, routes)| routes.router.at(&path).ok().map(|found| *found.value).or(routes.fallback));
         matches.map(|index| self.get(index)).min_by_key(|route| route.path.is_none())
     }
 
