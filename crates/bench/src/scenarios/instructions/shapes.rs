@@ -96,8 +96,9 @@ fn form_with_long_name(size: usize) -> String {
 /// Returns two sorted runs of parts. Merging them compares each part of the first with the long name that ends the second.
 fn multipart_with_long_name(size: usize) -> String {
     let part = |name: &str| format!("--x\r\nContent-Disposition:form-data;name={name}\r\n\r\n\r\n");
-    let run = |name| join(size / 4, "", |_| part(name));
-    format!("{}{}{}--x--", run("c"), run("a"), part(&"b".repeat(size / 2)))
+    // Rust's stable sort keeps a run of 64 items, and merges from the end if the second run is the shorter one.
+    let (first, second) = (join(size / 2, "", |_| part("c")), part("a").repeat(64));
+    format!("{first}{second}{}--x--", part(&"b".repeat(size / 2)))
 }
 
 fn stacked_codings(size: usize) -> Sample {
