@@ -1,7 +1,10 @@
 """Runs the samples of "Move a handler into one transaction", each beside the mistake that it avoids."""
 
+import asyncio
 from typing import Any
 
+import anyio.to_thread
+import httpx
 import pytest
 from fastapi import BackgroundTasks
 from fastapi.responses import JSONResponse
@@ -172,6 +175,24 @@ def test_lock_must_last_until_the_commit(database: Database, engine: Engine, unl
             wait_until("both handlers", lambda: database.count(blocked) == 2)
         assert (first.result().status_code, second.result().status_code) == (200, 200)
     assert database.count("orders") == orders
+
+
+@pytest.mark.parametrize("header", ["Idempotency-Key", "No-Key"])
+def test_burst_leaves_a_thread_for_the_holder_of_a_lock(database: Database, engine: Engine, header: str) -> None:
+    # FastAPI validates the annotated result in another thread, before oncekey commits.
+    def handler(db: Db) -> int:
+        db.execute(text("SET LOCAL lock_timeout = '30s'"))  # End a deadlock, so that the test fails instead of hanging.
+        db.execute(text("SELECT pg_advisory_xact_lock(7), pg_sleep(0.2); INSERT INTO orders DEFAULT VALUES"))
+        return 1
+
+    async def send_burst() -> list[httpx.Response]:
+        anyio.to_thread.current_default_thread_limiter().total_tokens = 4
+        transport = httpx.ASGITransport(serve(engine, handler).app)
+        async with httpx.AsyncClient(transport=transport, base_url="http://test") as client:
+            return await asyncio.gather(*(client.post("/", headers={header: str(key)}) for key in range(10)))
+
+    assert [response.status_code for response in asyncio.run(send_burst())] == [200] * 10
+    assert database.count("orders") == 10
 
 
 @pytest.mark.parametrize(("restores", "orders_left"), [(True, 1), (False, 0)])

@@ -96,8 +96,8 @@ class LoopStore(Store):
     def is_stopped(self) -> bool:
         return self._maintenance is not None and self._maintenance.done()
 
-    async def admit(self) -> asyncio.Semaphore | None:
-        """Limits how many requests are between authentication and their claim, to prevent a deadlock.
+    async def admit(self, *, needs_thread_to_commit: bool) -> asyncio.Semaphore | None:
+        """Limits how many requests compete for FastAPI's threads, to prevent two deadlocks.
 
         Returns the semaphore to release after the claim. If the wait exceeds `store_timeout`, returns None, and the
         request goes on without admission.
@@ -105,9 +105,13 @@ class LoopStore(Store):
         A synchronous session holds its connection from authentication until its handler gets one of FastAPI's threads.
         While those requests wait for their claims, newer ones could take all the threads and block there, waiting for a
         connection. Then neither group could continue.
+
+        With `needs_thread_to_commit`, the request waits for its turn as it would for a thread, without a time limit,
+        and must keep the semaphore until its response starts. Handlers that wait for its row locks could otherwise take
+        all the threads, and it could never commit.
         """
         try:
-            async with asyncio.timeout(self.settings.store_timeout.total_seconds()):
+            async with asyncio.timeout(None if needs_thread_to_commit else self.settings.store_timeout.total_seconds()):
                 await self._admissions.acquire()
         except TimeoutError:
             return None
