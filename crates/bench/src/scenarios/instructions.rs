@@ -98,17 +98,21 @@ async fn count_shapes(gateway: &Path, upstream: &Server, quick: bool, regression
 
     let mut dumps = 0;
     let mut measure = async |sample: Sample| -> Result<(f64, f64)> {
-        dumps += 1;
-        let request = sample.request.scope("acc-1").key(&format!("key-{dumps}"));
-        callgrind::control(server.process.id(), "zero")?;
-        let response = Client::new(server.address).call_without_timeout(&request).await?;
-        callgrind::control(server.process.id(), "dump")?;
-        // Insist on the upstream's status. A request that was refused before its body was parsed would look cheap.
-        if response.status != 201 {
-            return Err(format!("the gateway answered {response:?}").into());
+        // Take the lowest of three counts. One can include the start of a thread, or the gateway's periodic work.
+        let mut lowest = u64::MAX;
+        for _ in 0..3 {
+            dumps += 1;
+            let request = sample.request.clone().scope("acc-1").key(&format!("key-{dumps}"));
+            callgrind::control(server.process.id(), "zero")?;
+            let response = Client::new(server.address).call_without_timeout(&request).await?;
+            callgrind::control(server.process.id(), "dump")?;
+            // Insist on the upstream's status. A request that was refused before its body was parsed would look cheap.
+            if response.status != 201 {
+                return Err(format!("the gateway answered {response:?}").into());
+            }
+            lowest = lowest.min(Profile::read(&dir.join(format!("shapes.{dumps}")))?.instructions()?);
         }
-        let instructions = Profile::read(&dir.join(format!("shapes.{dumps}")))?.instructions()? as f64;
-        Ok((instructions, instructions / sample.size as f64))
+        Ok((lowest as f64, lowest as f64 / sample.size as f64))
     };
 
     let kib = if quick { 2 } else { 12 };
@@ -118,8 +122,6 @@ async fn count_shapes(gateway: &Path, upstream: &Server, quick: bool, regression
         4 * kib
     );
     for (name, build) in SHAPES {
-        // Discard a first request. Its one-time work, such as starting a thread, would hide some of the growth.
-        measure(build(1024)).await?;
         let (small, small_per_byte) = measure(build(kib * 1024)).await?;
         let (large, large_per_byte) = measure(build(4 * kib * 1024)).await?;
         let (growth, per_byte) = (large / small, small_per_byte.max(large_per_byte));
