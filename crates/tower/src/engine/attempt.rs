@@ -70,6 +70,10 @@ impl Attempt {
     /// Returns an idempotency key for a call to another service, such as a payment provider.
     ///
     /// The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
+    ///
+    /// It prevents a duplicate only while that service remembers it, which Stripe does for 24 hours. A retry of a
+    /// failed or transactional attempt can come later. So commit a payment's row first, and stop sending the payment
+    /// when that row is too old.
     pub fn derive_key(&self, name: &str) -> String {
         self.id.derive_key(self.identity.scope().value(), name)
     }
