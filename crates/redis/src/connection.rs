@@ -218,9 +218,16 @@ impl RedisClient {
         self.run_all(self.keys().buckets().map(call)).await.into_iter().collect()
     }
 
-    /// Returns the distinct servers that own buckets.
+    /// Looks up the distinct servers that own buckets, or returns the last known ones if the lookup fails.
+    ///
+    /// Commands that are sent straight to a server get no redirects. Without the lookup, their retries
+    /// would keep going to a master that has been replaced.
     pub(crate) async fn masters(&self) -> Result<Vec<Arc<Server>>, Error> {
-        self.node(0).await?;
+        if let Err(error) = self.refresh(0).await
+            && self.masters_by_bucket.read().is_empty()
+        {
+            return Err(error);
+        }
         let mut masters: Vec<Arc<Server>> = Vec::new();
         for node in self.masters_by_bucket.read().iter() {
             if !masters.iter().any(|known| known.address == node.address) {

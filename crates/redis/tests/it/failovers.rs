@@ -1,10 +1,10 @@
-//! A planned Sentinel failover. The gateway's chaos tests cover other failovers, and resharding.
+//! Failovers that no failed write reveals. The gateway's chaos tests cover other failovers, and resharding.
 
 use std::sync::Arc;
 
 use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::store::samples;
-use oncekey_testkit::{RedisRelease, RedisSentinels, wait_until};
+use oncekey_testkit::{RedisCluster, RedisRelease, RedisSentinels, wait_until};
 use tokio::task::spawn_blocking;
 
 use crate::fixture::{open, options};
@@ -30,4 +30,20 @@ async fn planned_sentinel_failover_moves_writes_to_new_master() {
         promoted.get(claim.identity.id()).await.ok()?
     })
     .await;
+}
+
+/// A starting gateway repeats this call alone until it succeeds, so no other call would find the new master for it.
+#[tokio::test]
+async fn guarantee_is_read_from_the_new_master_after_a_cluster_failover() {
+    let start = || RedisCluster::start(RedisRelease::Redis7, "");
+    let cluster = Arc::new(spawn_blocking(start).await.expect("join task").expect("cluster starts"));
+    let store = open(options(&cluster.url())).await;
+    let failing = Arc::clone(&cluster);
+    let fail_over = move || {
+        failing.nodes[0].kill()?;
+        failing.wait_for_failover(0)
+    };
+    spawn_blocking(fail_over).await.expect("join task").expect("failed over");
+
+    wait_until("the guarantee", async || store.guarantee().await.ok()).await;
 }
