@@ -2,7 +2,7 @@
 
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 
@@ -18,6 +18,7 @@ class Relay:
     def __init__(self, target: Database, key: str, listener: socket.socket) -> None:
         self.database = replace(target, address=f"127.0.0.1:{listener.getsockname()[1]}")
         self.record_at_loss: str | None = None
+        self.before_loss: Callable[[], None] = lambda: None
         self._target = target
         self._key = key
         self._listener = listener
@@ -63,6 +64,7 @@ class Relay:
             if has_sent_key.is_set() and _COMMITTED in data and not self._has_cut:
                 self._has_cut = True
                 self.record_at_loss = self._target.record(self._key)
+                self.before_loss()
                 return
             target.sendall(data)
 

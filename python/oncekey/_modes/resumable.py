@@ -1,6 +1,5 @@
 """Resumable routes. They claim and record like at-most-once routes, but a retry can resume an unknown operation."""
 
-from collections.abc import Callable
 from dataclasses import replace
 
 from oncekey._drivers.base import Connection
@@ -8,7 +7,7 @@ from oncekey._errors import logger
 from oncekey._messages import Response
 from oncekey._modes.at_most_once import AtMostOnceExecution, LeasedClaim, report_rejection
 from oncekey._modes.settle import Decision
-from oncekey._store.base import Write
+from oncekey._store.base import StoreError, Write
 from oncekey._store.functions import Found
 
 
@@ -17,15 +16,16 @@ class ResumableExecution(AtMostOnceExecution):
         found = await super()._send_claim(connection, claim)
         if found.result == "unknown":
             found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
+        if found.result == "unknown" and claim.unanswered > 1:
+            # Fail the claim, so that it is undone and the client retries. An earlier try got no answer and may have
+            # expired since. Its token cannot resume it, so we would report an unknown outcome although nothing ran.
+            raise StoreError("an earlier try was not acknowledged, and may have outlasted its `lease`")
         claim.first_token = found.first_token
         return found
 
-    async def _wait_for_outcome(self, found: Found, is_disconnected: Callable[[], bool]) -> Found:
-        """Waits for the running attempt.
-
-        If that attempt ends as unknown, reports the key as free, so that we resume it.
-        """
-        found = await super()._wait_for_outcome(found, is_disconnected)
+    async def _look_up(self) -> Found:
+        """Reports an unknown operation as free, so that we try to resume it."""
+        found = await super()._look_up()
         return Found("free") if found.result == "unknown" else found
 
     def _record(self, claim: LeasedClaim, decision: Decision, response: Response | None) -> Write:
