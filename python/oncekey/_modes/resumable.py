@@ -17,8 +17,9 @@ class ResumableExecution(AtMostOnceExecution):
         if found.result == "unknown":
             found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
         if found.result == "unknown" and claim.unanswered > 1:
-            # Fail the claim, so that it is undone and the client retries. An earlier try got no answer and may have
-            # expired since. Its token cannot resume it, so we would report an unknown outcome although nothing ran.
+            # Fail the claim, so that it is undone and the client retries. `unanswered` includes this try, so an earlier
+            # one got no answer, and may have made a claim that has expired since. A token cannot resume its own claim,
+            # so we would otherwise report an unknown outcome although nothing ran.
             raise StoreError("an earlier try was not acknowledged, and may have outlasted its `lease`")
         claim.first_token = found.first_token
         return found
