@@ -50,7 +50,7 @@ Options of `test`:
   --quick       Run only the fast tests that need no external server
   --full        Add every version combination, rustdoc, per-feature builds and long runs
   --only STEP   Run one step: fmt, tidy, book, deny, build, clippy, tests, python, doctests, doc,
-                features, versions, crashes or wagtail
+                features, versions, crashes, wagtail or addons
   --keep-going  Continue after a failed step
 
 Tests that this machine's operating system cannot run are named in the summary. If the variable
