@@ -11,11 +11,11 @@ from django.conf import settings
 from django.core.management import call_command
 from django.db import DatabaseError, connection
 from django.http import HttpResponse, JsonResponse
-from django.test import Client
+from django.test import Client, override_settings
 from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
 
-url, settings_sample, *view_samples = sys.argv[1:]
+url, settings_sample, whole_api_sample, *view_samples = sys.argv[1:]
 parameters = conninfo_to_dict(url)
 project: dict[str, Any] = {
     "INSTALLED_APPS": [f"django.contrib.{name}" for name in ("auth", "contenttypes", "sessions")],
@@ -79,11 +79,11 @@ views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
 views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
 views |= {"send_receipt": send_receipt, "carrier": Mock(), "bank": Mock(), "logger": Mock()}
 views |= {"graphql_view": graphql_view}
-exec("\n".join(view_samples).replace(": ...", ": return HttpResponse(status=201)"), views)
+exec("\n".join(view_samples), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
     path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
-    path("orders/<order_id>/pay", views["pay"]),
+    path("submit", views["submit_order"]),
     path("shipments", views["ship"]),
     path("orders", views["check_out"]),
     path("plain-orders", views["create_order"]),
@@ -101,7 +101,7 @@ with connection.cursor() as cursor:
     assert (Group.objects.count(), ProcrastinateJob.objects.count()) == (0, 0)
     cursor.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT refuse")
 
-for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders", "/plain-orders", "/orders/1/refund"):
+for target in ("/api/orders", "/submit", "/orders", "/plain-orders", "/orders/1/refund"):
     for replayed in (None, "true"):
         response = client.post(target, {"name": target}, headers={"Idempotency-Key": target})
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
@@ -123,3 +123,10 @@ responses = [client.post("/graphql", {"name": "g"}, headers={"Idempotency-Key": 
 order = {"order": Group.objects.get(name="g").pk}
 results = [(each.status_code, each.json()["data"], each.get("Idempotent-Replayed")) for each in responses]
 assert results == [(200, None, None), (200, None, None), (200, order, None), (200, order, "true")], results
+
+# The settings for a whole API protect a view that has no decorator.
+exec(whole_api_sample, {}, project)
+connection.settings_dict["ATOMIC_REQUESTS"] = True
+with override_settings(ONCEKEY=project["ONCEKEY"]):
+    responses = [client.post("/api/groups", {"name": "all"}, headers={"Idempotency-Key": "all"}) for _ in range(2)]
+assert [(each.status_code, each.get("Idempotent-Replayed")) for each in responses] == [(201, None), (201, "true")]
