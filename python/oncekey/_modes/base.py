@@ -125,6 +125,11 @@ class Execution(ABC):
             _metrics.executions_in_flight.add(1)
         return True
 
+    def _undo_start(self) -> None:
+        """Goes back to before `start`, for a request with a key whose handler must not run after all."""
+        self.state, self._operation = State.UNCLAIMED, None
+        _metrics.executions_in_flight.add(-1)
+
     def operation(self) -> Operation:
         """Returns what `current_operation` should return to the handler."""
         return self._operation or unrecorded_operation(self.attempt)
