@@ -10,6 +10,7 @@ from contextlib import ExitStack, contextmanager
 
 import httpx
 import pytest
+from examples import holding
 from harness import Database, Server, in_background, unique, uvicorn, wait_until
 from test_guides import GUIDES, samples
 
@@ -82,6 +83,17 @@ def test_orders_return_their_connections_while_the_event_loop_waits_for_one(mode
             requests += shop.send("/stock", method="GET")
             wait_until("the reader", lambda: "the reader has begun" in shop.log())
         shop.check_served(requests, 30)
+
+
+@with_control
+def test_order_needs_no_event_loop_between_its_claim_and_its_handler(mode: str) -> None:
+    with Shop(mode) as shop:
+        with holding(shop.database, "LOCK stock, oncekey.idempotency_keys"):
+            requests = shop.send("/orders/by-session", 15)
+            shop.wait_for_blocked_statements(15)
+            requests += shop.send("/stock", method="GET")
+            wait_until("the reader", lambda: "the reader has begun" in shop.log())
+        shop.check_served(requests, 15)
 
 
 @with_control

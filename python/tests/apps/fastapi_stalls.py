@@ -79,7 +79,9 @@ def protected(scope: Any, source: Any = engine, get_db: Any = get_db) -> list[An
     if MODE == "plain":
         return [Depends(scope)]
     store_timeout = timedelta(seconds=float(os.environ.get("STORE_TIMEOUT", 600)))
-    idempotency = by_engine.setdefault(source, Idempotency(source, scope=scope, store_timeout=store_timeout))
+    idempotency = by_engine.setdefault(
+        source, Idempotency(source, scope=scope, store_timeout=store_timeout, sweep_interval=None)
+    )
     idempotency.init_app(app)
     arguments = [get_db] if MODE == "transactional" else []
     return [Depends(scope), Depends(getattr(idempotency, MODE)(*arguments, scope=scope))]
