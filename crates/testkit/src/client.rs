@@ -59,7 +59,7 @@ impl TestRequest {
     #[must_use]
     pub fn header(mut self, name: &str, value: &str) -> Self {
         let name = HeaderName::from_bytes(name.as_bytes()).expect("header name should be valid");
-        self.headers.append(name, HeaderValue::from_str(value).expect("header value should be valid"));
+        self.headers.append(name, HeaderValue::from_bytes(value.as_bytes()).expect("header value should be valid"));
         self
     }
 

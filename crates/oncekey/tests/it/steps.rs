@@ -50,7 +50,10 @@ pub(crate) async fn run_script<D: Driver>(connection: &mut Connection<D>, script
             }
             "header" => {
                 let (name, value) = argument.split_once(':').unwrap();
-                ending.headers.append(name.parse::<HeaderName>().unwrap(), value.parse().unwrap());
+                ending.headers.append(
+                    name.parse::<HeaderName>().unwrap(),
+                    http::HeaderValue::from_bytes(value.as_bytes()).unwrap(),
+                );
                 continue;
             }
             "return" | "raise" => {

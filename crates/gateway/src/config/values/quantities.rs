@@ -117,6 +117,8 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
 fn parse_size(text: &str) -> Result<u64, String> {
     let unit = text.trim_start_matches('+').trim_start_matches(|c: char| c.is_ascii_digit());
     match text.parse() {
+        // `bytesize` saturates, so the later check of the range would report a number that the user never wrote.
+        Ok(ByteSize(u64::MAX)) => Err(format!("`{text}` is out of range")),
         Ok(ByteSize(bytes)) if matches!(unit, "" | "B" | "KB" | "MB" | "GB" | "KiB" | "MiB" | "GiB") => Ok(bytes),
         _ => Err(format!("`{text}` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB")),
     }
