@@ -1,5 +1,5 @@
-# Users install the newest FastAPI and Django, but CI pins them. This finds a release that breaks the Python package.
-name: Latest frameworks
+# Users install the newest FastAPI, Django and crates, but CI pins them. This finds a release that breaks one of the libraries.
+name: Latest dependencies
 
 on:
   schedule:
@@ -15,7 +15,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v5
         with:
