@@ -89,7 +89,6 @@ pub(crate) async fn handle<D: Driver>(once: &Once<D>, scope: impl Scope, request
     Answer::read(response.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())).await
 }
 
-#[expect(clippy::result_large_err, reason = "the error is a response")]
 pub(crate) fn to_result(ending: Ending) -> Result<Response, Response> {
     let body = if ending.is_stream {
         Body::from_stream(futures_util::stream::iter([Ok::<_, std::io::Error>(ending.body)]))

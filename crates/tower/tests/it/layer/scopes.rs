@@ -21,7 +21,11 @@ fn with_extractors(extractors: impl IntoIterator<Item = ScopeExtractor>) -> Setu
 
 fn request_with(headers: &[(&str, &str)]) -> Request<TestBody> {
     let request = Request::post("/orders").header("Idempotency-Key", "k");
-    headers.iter().fold(request, |request, (name, value)| request.header(*name, *value)).body(full("{}")).unwrap()
+    headers
+        .iter()
+        .fold(request, |request, (name, value)| request.header(*name, value.as_bytes()))
+        .body(full("{}"))
+        .unwrap()
 }
 
 #[tokio::test(start_paused = true)]
