@@ -4,6 +4,7 @@
 #![allow(clippy::float_cmp, reason = "the metrics are whole numbers")]
 
 mod actix;
+mod compression;
 mod consumers;
 mod drivers;
 mod duplicates;
