@@ -3,29 +3,44 @@
 
 use std::sync::Arc;
 
-use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use oncekey_core::problem::Code;
 use tokio::time::Instant;
 
+/// Runs a statement such as `counter!("name").increment(1)` with each enabled version of `metrics`. A recorder gets
+/// nothing from another version than its own.
+macro_rules! report {
+    ($($statement:tt)+) => {
+        #[cfg(feature = "metrics-0_24")]
+        {
+            metrics_0_24::$($statement)+;
+        }
+        #[cfg(feature = "metrics-0_25")]
+        {
+            metrics::$($statement)+;
+        }
+    };
+}
+pub(crate) use report;
+
 /// Sets the gauge from which the alerts learn that a process is up.
 pub(crate) fn declare_build() {
-    gauge!("oncekey_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
+    report!(gauge!("oncekey_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1));
 }
 
 pub(crate) fn count_request(route: &Arc<str>, outcome: &'static str) {
-    counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(1);
+    report!(counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(1));
 }
 
 /// Starts the counters that the alerts use at zero, because Prometheus sees no increase in a series's first value.
 pub(crate) fn declare_route(route: &Arc<str>) {
     for code in [Code::KeyReused, Code::InProgress] {
-        problems(route, code).increment(0);
+        count_problems(route, code, 0);
     }
-    counter!("oncekey_store_errors_total").increment(0);
+    report!(counter!("oncekey_store_errors_total").increment(0));
 }
 
-pub(crate) fn problems(route: &Arc<str>, code: Code) -> Counter {
-    counter!("oncekey_problems_total", "route" => Arc::clone(route), "code" => code.as_str())
+pub(crate) fn count_problems(route: &Arc<str>, code: Code, count: u64) {
+    report!(counter!("oncekey_problems_total", "route" => Arc::clone(route), "code" => code.as_str()).increment(count));
 }
 
 /// Returns the `outcome` label of a request that gets a problem.
@@ -45,39 +60,56 @@ pub(crate) fn problem_outcome(code: Code) -> &'static str {
 pub(crate) async fn time_store_call<T>(op: &'static str, call: impl Future<Output = T>) -> T {
     let started = Instant::now();
     let result = call.await;
-    histogram!("oncekey_store_duration_seconds", "op" => op).record(started.elapsed());
+    report!(histogram!("oncekey_store_duration_seconds", "op" => op).record(started.elapsed()));
     result
 }
 
 /// An execution or a wait. It counts in a gauge until it is dropped, and then records its duration.
 pub(crate) struct Activity {
-    gauge: Gauge,
-    histogram: Histogram,
+    // Keep the gauge that was incremented. In a recorder that is installed meanwhile, it would otherwise fall below zero.
+    #[cfg(feature = "metrics-0_24")]
+    gauge_0_24: metrics_0_24::Gauge,
+    #[cfg(feature = "metrics-0_25")]
+    gauge_0_25: metrics::Gauge,
+    histogram: &'static str,
+    route: Arc<str>,
     started: Instant,
 }
 
 impl Activity {
     pub(crate) fn execution(route: &Arc<str>) -> Self {
-        let histogram = histogram!("oncekey_execution_duration_seconds", "route" => Arc::clone(route));
-        Self::start(gauge!("oncekey_executions_in_flight"), histogram)
+        Self::start("oncekey_executions_in_flight", "oncekey_execution_duration_seconds", route)
     }
 
     pub(crate) fn wait(route: &Arc<str>) -> Self {
-        Self::start(
-            gauge!("oncekey_waiters"),
-            histogram!("oncekey_wait_duration_seconds", "route" => Arc::clone(route)),
-        )
+        Self::start("oncekey_waiters", "oncekey_wait_duration_seconds", route)
     }
 
-    fn start(gauge: Gauge, histogram: Histogram) -> Self {
-        gauge.increment(1);
-        Self { gauge, histogram, started: Instant::now() }
+    fn start(gauge: &'static str, histogram: &'static str, route: &Arc<str>) -> Self {
+        let activity = Self {
+            #[cfg(feature = "metrics-0_24")]
+            gauge_0_24: metrics_0_24::gauge!(gauge),
+            #[cfg(feature = "metrics-0_25")]
+            gauge_0_25: metrics::gauge!(gauge),
+            histogram,
+            route: Arc::clone(route),
+            started: Instant::now(),
+        };
+        activity.add_to_gauge(1);
+        activity
+    }
+
+    fn add_to_gauge(&self, change: i32) {
+        #[cfg(feature = "metrics-0_24")]
+        self.gauge_0_24.increment(change);
+        #[cfg(feature = "metrics-0_25")]
+        self.gauge_0_25.increment(change);
     }
 }
 
 impl Drop for Activity {
     fn drop(&mut self) {
-        self.gauge.decrement(1);
-        self.histogram.record(self.started.elapsed());
+        self.add_to_gauge(-1);
+        report!(histogram!(self.histogram, "route" => Arc::clone(&self.route)).record(self.started.elapsed()));
     }
 }
