@@ -227,10 +227,17 @@ pub(crate) fn encrypted() -> Fixture {
     fixture
 }
 
-/// A store in another schema, in a database without the default one.
+/// Makes a backslash an escape character in every string literal, as some old applications need.
+pub(crate) async fn disable_standard_strings(database: &str) {
+    let sql = format!("ALTER DATABASE {database} SET standard_conforming_strings = off");
+    POSTGRES_15.execute(database, &sql).await.expect(&sql);
+}
+
+/// A store in another schema, in a database without the default one and without standard string literals.
 pub(crate) fn custom_schema() -> Fixture {
     let url = |database: &TestDatabase| format!("{}?oncekey_schema=custom", POSTGRES_15.url(&database.name));
     let database = TestDatabase { server: &POSTGRES_15, name: block_on(POSTGRES_15.database()).expect("new database") };
+    block_on(disable_standard_strings(&database.name));
     block_on(migrate(&options(&url(&database)))).expect("migrated");
     Fixture::shared(database, |database, clock| block_on(open(&url(database), clock)))
 }

@@ -3,8 +3,10 @@
 //! The tests read the functions from the catalog, so they cover those that are added later. As a control, they
 //! add an unsafe function, and must catch it.
 
+use oncekey_postgres::migrate;
+
 use super::Shop;
-use crate::fixture::{SqlClient, Target};
+use crate::fixture::{SqlClient, Target, options};
 
 const SERVERS: [Target; 2] = [Target::Postgres15, Target::Postgres18];
 
@@ -181,4 +183,35 @@ async fn trigger_on_another_table_does_not_run_as_the_owner() {
         owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS trigger {DEFINER} AS '{body}'")).await;
         assert!(escalates_through_triggers(&shop, "control").await);
     }
+}
+
+/// Makes the sweep's `DELETE` cascade to a table of the attacker. PostgreSQL 15 runs that table's `AFTER` trigger at the
+/// end of the `DELETE`, with the privileges of `sweep`.
+async fn escalates_through_foreign_key(shop: &Shop, name: &str) -> bool {
+    let (owner, attacker) = (shop.connect().await, Attacker::log_in(shop, name).await);
+    owner.commit_order(name).await;
+    owner.expire(name).await;
+    let trap = format!(
+        "CREATE TABLE {name} AS SELECT id FROM oncekey.idempotency_keys;
+         CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_temp.spy(); RETURN NULL; END';
+         CREATE TRIGGER attack AFTER DELETE ON {name} FOR EACH ROW EXECUTE FUNCTION {name}()"
+    );
+    attacker.0.execute(&trap).await;
+    let link = format!("ALTER TABLE {name} ADD FOREIGN KEY (id) REFERENCES oncekey.idempotency_keys ON DELETE CASCADE");
+    attacker.attempt(&[link]).await;
+    attacker.0.assert("oncekey.sweep() = 1").await;
+    attacker.has_escalated().await
+}
+
+#[tokio::test]
+async fn default_privileges_do_not_let_a_cascade_run_as_the_owner() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let owner = shop.connect().await;
+    owner.execute("DROP SCHEMA oncekey CASCADE; GRANT CREATE ON SCHEMA public TO PUBLIC").await;
+    owner.execute("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
+    migrate(&options(&shop.url)).await.expect("migrated");
+    assert!(!escalates_through_foreign_key(&shop, "cascades").await);
+
+    owner.execute("GRANT REFERENCES ON oncekey.idempotency_keys TO PUBLIC").await;
+    assert!(escalates_through_foreign_key(&shop, "control").await);
 }
