@@ -74,6 +74,14 @@ async fn until<T>(deadline: Instant, step: impl Future<Output = Result<T, Verdic
     Err(Verdict::inconclusive("The run reached its time limit.", "Use a request that the API handles faster."))
 }
 
+/// Returns the advice for a second execution, which is `general` unless the request is a webhook.
+fn second_execution_fix(session: &Session<'_>, general: &'static str) -> &'static str {
+    const WEBHOOK: &str = "With oncekey, the handler must add `Oncekey-Outcome: completed` to its 2xx, after it has \
+        verified the sender. Also check that a route matches the URL, is not in shadow mode, and reads its key from \
+        the header that --key-header names. Without oncekey, claim the event's ID atomically before handling it.";
+    if session.template.is_webhook() { WEBHOOK } else { general }
+}
+
 /// The verdict for a response that is evidence neither for nor against the server.
 fn unexpected(request: &str, response: &Response) -> Verdict {
     Verdict::inconclusive(

@@ -76,7 +76,10 @@ app.post("/sign/:sender", (request, response) => {
 const sendersThatFailed = new Set();
 app.post("/webhooks/:sender", async (request, response) => {
   const { sender } = request.params;
+  // Like Slack's Bolt, answer a connection check before the signature is verified.
+  if (JSON.parse(request.body).ssl_check) return response.sendStatus(200);
   if (!senders[sender].verify(request.body, request.get(senders[sender].header))) return response.sendStatus(400);
+  response.set("Oncekey-Outcome", "completed");
   const status = sendersThatFailed.has(sender) ? 200 : 500;
   sendersThatFailed.add(sender);
   response.status(status).json({ id: await execute(`slow-${sender}`) });

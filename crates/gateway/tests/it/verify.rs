@@ -48,12 +48,26 @@ async fn gateway_passes_with_each_profile() {
     futures_util::future::join_all(profiles.map(async |(profile, passed)| {
         let (_upstream, gateway) = setup(&format!("[defaults]\nprofile = \"{profile}\"\n")).await;
         let url = format!("http://{}/orders", gateway.address);
-        let output = verify(&[&url, "--profile", profile, "-H", SLOW, "--strict", "--json"], &[]).await;
+        let confirm = "X-Test-Header: Oncekey-Outcome: completed";
+        let output = verify(&[&url, "--profile", profile, "-H", SLOW, "-H", confirm, "--strict", "--json"], &[]).await;
         let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
         assert_eq!([&report["passed"], &report["skipped"]], [passed, 7 - passed], "{profile}: {report:#}");
         assert!(output.status.success());
     }))
     .await;
+}
+
+#[tokio::test]
+async fn advice_for_an_unconfirmed_webhook_names_the_header() {
+    let (_upstream, gateway) = setup("profile = 'webhook'").await;
+    let output = verify(&[&format!("http://{}/hook", gateway.address), "--profile", "webhook", "--json"], &[]).await;
+    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    let failures: Vec<_> =
+        report["checks"].as_array().unwrap().iter().filter(|check| check["status"] == "fail").collect();
+    assert_eq!(failures.len(), 2, "{report:#}");
+    for failure in failures {
+        assert!(failure["fix"].as_str().unwrap().contains("Oncekey-Outcome: completed"), "{failure:#}");
+    }
 }
 
 #[tokio::test]

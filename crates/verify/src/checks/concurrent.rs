@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 
-use super::{Outcome, unexpected};
+use super::{Outcome, second_execution_fix, unexpected};
 use crate::client::Exchange;
 use crate::evidence::{ExecutionMatch, Observation};
 use crate::report::Verdict;
@@ -112,8 +112,11 @@ fn compare(session: &Session<'_>, results: &mut [Observation]) -> Result<(), Ver
                 evidence.describe_difference()
             ),
             "A double click, or a retry that arrives while the first request is running, repeats the operation.",
-            "Claim the key atomically before the handler runs, for example with a unique index or Redis SET NX. \
-             Make duplicates wait, or respond with 409.",
+            second_execution_fix(
+                session,
+                "Claim the key atomically before the handler runs, for example with a unique index or Redis SET NX. \
+                 Make duplicates wait, or respond with 409.",
+            ),
         ));
     }
     find(ExecutionMatch::Unknown).map_or(Ok(()), |other| Err(unexpected("A concurrent duplicate", &other.response)))

@@ -1,6 +1,6 @@
 //! Checks that a retry gets the original result, and learns how to recognize an execution.
 
-use super::{Outcome, unexpected};
+use super::{Outcome, second_execution_fix, unexpected};
 use crate::evidence::{Evidence, LOCATION_HEADER, Observation};
 use crate::fields::{Kind, quote};
 use crate::report::Verdict;
@@ -50,9 +50,13 @@ pub(super) async fn check(session: &mut Session<'_>, controls: &[(Request, Obser
         return Err(Verdict::fail(
             format!("A retry with the same key was executed again, with {}.", session.evidence.describe_difference()),
             "Every retry after a timeout or a lost response repeats the operation, such as a charge or an order.",
-            "If the API reads its key from another header, name that header with --key-header. Otherwise, store \
-             the response under the key, in a store that all instances share, and send it to retries. With \
-             oncekey, check that the URL is the gateway's, and that a route matches it and is not in shadow mode.",
+            second_execution_fix(
+                session,
+                "If the API reads its key from another header, name that header with --key-header. Otherwise, store \
+                 the response under the key, in a store that all instances share, and send it to retries. With \
+                 oncekey, check that the URL is the gateway's, and that a route matches it and is not in shadow mode. \
+                 The handler of a webhook must also answer with `Oncekey-Outcome: completed`.",
+            ),
         ));
     }
     let (identifiers, changed): (Vec<_>, Vec<_>) =

@@ -18,11 +18,6 @@ profile = "jsonrpc"
 key_from = ["json:/params/key"]
 
 [[route]]
-path = "/webhook"
-profile = "webhook"
-key_from = ["header:Idempotency-Key"]
-
-[[route]]
 "#;
 
 const JSON: &str = "application/json";
@@ -39,12 +34,11 @@ const DYNAMIC_BLOCKS: &[u8] =
 /// Builds a request of about the given number of bytes.
 type Shape = fn(usize) -> Sample;
 
-pub(super) const SHAPES: [(&str, Shape); 19] = [
+pub(super) const SHAPES: [(&str, Shape); 18] = [
     ("Honest JSON", |size| Sample::new("/", JSON, format!("[{}]", join(size, ",", |_| ORDER.to_owned())))),
     ("Honest form", |size| Sample::new("/", FORM, join(size, "&", |n| format!("item{n}=a+book")))),
     ("Form with a long name", |size| Sample::new("/", FORM, form_with_long_name(size))),
     ("The same, gzipped", |size| Sample::encoded(FORM, "gzip", gzip(form_with_long_name(size).as_bytes()), size)),
-    ("The same, as a webhook", |size| Sample::new("/webhook", FORM, form_with_long_name(size))),
     ("The same, as a query", |size| Sample::new(&format!("/?{}", form_with_long_name(size)), FORM, "")),
     ("Form of unsorted digits", |size| Sample::new("/", FORM, join(size, "&", |n| (shuffle(n) % 10).to_string()))),
     ("Multipart with a long name", |size| Sample::new("/", MULTIPART, multipart_with_long_name(size))),

@@ -15,13 +15,13 @@ enum Signature {
     Forged,
 }
 
-/// Builds a delivery in the sender's format. Part of its body changes with each attempt.
+/// Builds a delivery in the sender's format. Part of its body changes with each attempt, unless the key covers it.
 async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, signature: Signature) -> TestRequest {
     // Like a load balancer, name the same host to every gateway.
     let request = TestRequest::post(format!("/webhooks/{sender}")).header("host", "shop.example");
     let (request, body) = match sender {
         "stripe" => (request, json!({"id": event, "object": "event", "pending_webhooks": attempt})),
-        "github" => (request.header("x-github-delivery", event), json!({"action": "opened", "attempt": attempt})),
+        "github" => (request.header("x-github-delivery", event), json!({"action": "opened"})),
         _ => (request, json!({"type": "notification", "event": event, "object": {"id": "pay-1", "attempt": attempt}})),
     };
     // The whitespace shows that the signed bytes arrive unchanged.
@@ -57,8 +57,8 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         application.finish(&handler);
         assert_eq!((failing.await.status.as_u16(), waiting.await.status.as_u16()), (500, 200), "{sender}");
 
-        // A replay skips the application's signature check, so only the same request gets the body.
-        for (request, has_body) in [(&redelivery, true), (&forged, false)] {
+        // A replay skips the application's signature check, so it has a body only if the request's is the same.
+        for (request, has_body) in [(&redelivery, true), (&forged, sender == "github")] {
             let replay = peer.send(request).await;
             assert_eq!(replay.status, 200, "{sender}");
             assert!(replay.is_replay(), "{sender}");
@@ -72,6 +72,26 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         let refused = gateway.send(&without_id).await;
         assert_eq!((refused.status.as_u16(), refused.problem()), (400, None), "the application checks the signature");
     }
+}
+
+#[tokio::test]
+async fn forged_handshake_does_not_suppress_a_webhook() {
+    let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
+    let _replica = application.start_replica(address).await;
+    let gateway = Gateway::start(&format!("http://{address}"), &example("webhooks", "Stripe", "toml")).await;
+    application.finish("slow-stripe");
+
+    let handshake =
+        delivery(&gateway, "stripe", "e1", 0, Signature::Forged).await.body(r#"{"ssl_check":"1","id":"e1"}"#);
+    assert_eq!(gateway.send(&handshake).await.status, 200);
+    // The application fails the first genuine delivery.
+    let real = delivery(&gateway, "stripe", "e1", 1, Signature::Genuine).await;
+    for expected in [(500, false), (200, false), (200, true)] {
+        let response = gateway.send(&real).await;
+        assert_eq!((response.status.as_u16(), response.is_replay()), expected);
+    }
+    assert_eq!(application.executions("slow-stripe"), 2);
+    gateway.wait_for_log("Oncekey-Outcome: completed").await;
 }
 
 #[tokio::test]

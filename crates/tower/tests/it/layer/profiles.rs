@@ -1,11 +1,12 @@
 //! The route options of the `webhook` and `stripe` profiles.
 //!
 //! A *profile* is a preset for one kind of client. `webhook` has separate keys for each URL, ignores
-//! the body when it compares deliveries, and records only a 2xx.
+//! the body when it compares deliveries, and records only a 2xx that the handler confirms.
 
 use http::{Request, Response};
 use metrics_util::debugging::DebugValue;
 use oncekey_core::Recipe;
+use oncekey_core::policy::StatusSet;
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_tower::internal::Routes;
 use oncekey_tower::{ResponseOptions, Route, RouteError, ScopeExtractor};
@@ -25,8 +26,17 @@ fn event() -> Request<TestBody> {
     delivery("/hooks/a", "event")
 }
 
+/// Returns the response of a handler that has verified the sender.
 fn respond(status: u16) -> Response<TestBody> {
-    Response::builder().status(status).header("Content-Encoding", "gzip").body(full("private")).unwrap()
+    respond_with_outcomes(status, &["completed"])
+}
+
+fn respond_with_outcomes(status: u16, outcomes: &[&str]) -> Response<TestBody> {
+    let mut response = Response::builder().status(status).header("Content-Encoding", "gzip");
+    for outcome in outcomes {
+        response = response.header("Oncekey-Outcome", *outcome);
+    }
+    response.body(full("private")).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -50,7 +60,7 @@ async fn webhook_replay_has_a_body_only_for_the_same_request_body() {
 async fn each_webhook_url_has_separate_keys() {
     let recipe = Recipe::default().with_ignored(vec!["query:attempt".parse().unwrap()]);
     let route = Route::at("/hooks/{name}").profile(Profile::Webhook).fingerprint(recipe);
-    let harness = Setup::with_route(route).start(Upstream::counting()).await;
+    let harness = Setup::with_route(route).start(Upstream::respond_with(|| respond(201))).await;
     let long = format!("/hooks/{}", "x".repeat(300));
     let uris = ["/hooks/a", "/hooks/b", "/Hooks/a", "/hooks/a/", "/notes/..%2Fhooks%2Fa", "/hooks/%00", &long];
     let others = ["/hooks/a?_method=OPTIONS", "/hooks/a?x=1&y=2", "/hooks/a?y=2&x=1", "http://other/hooks/a"];
@@ -77,7 +87,7 @@ async fn each_webhook_url_has_separate_keys() {
 async fn webhook_without_an_id_passes_through_or_is_keyed_by_its_body() {
     for (source, expected_runs) in [("json:/id", 4), ("body", 3)] {
         let route = webhook().key_from([source.parse().unwrap()]);
-        let harness = Setup::with_route(route).start(Upstream::counting()).await;
+        let harness = Setup::with_route(route).start(Upstream::respond_with(|| respond(201))).await;
         for body in [r#"{"challenge":1}"#, r#"{"challenge":1}"#, "", ""] {
             assert_eq!(harness.send(delivery("/hooks/a", body)).await.status(), 201);
         }
@@ -145,16 +155,47 @@ async fn stripe_scope_separates_credentials_and_accounts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn method_override_cannot_suppress_webhook() {
-    let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
-    for (name, value, body) in [
-        ("x-http-method-override", "OPTIONS", "{}"),
-        ("x_http_method_override", "OPTIONS", "{}"),
-        ("content-type", "application/json", r#"{"_method":"GET"}"#),
-    ] {
-        let mut forged = delivery("/hooks/a", body);
-        forged.headers_mut().insert(name, value.parse().unwrap());
-        assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"), "{name}");
+async fn unconfirmed_success_cannot_suppress_a_waiting_webhook() {
+    for outcomes in [&[][..], &["failed"], &["unknown"], &["yes"], &["completed", "failed"]] {
+        for trust_outcome in [false, true] {
+            let (gate, upstream) =
+                gated(move |number| Ok(if number == 0 { respond_with_outcomes(200, outcomes) } else { respond(201) }));
+            let route = webhook().policy(|policy| policy.recording.trust_outcome = trust_outcome);
+            let harness = Setup::with_route(route).start(upstream).await;
+            let (forged, real) = (harness.spawn(delivery("/hooks/a", "forged")), harness.spawn(event()));
+            run_pending_tasks().await;
+            gate.notify_one();
+            assert_eq!(forged.await.unwrap().status(), 200);
+            gate.notify_one();
+            let real = real.await.unwrap();
+            assert_eq!((real.status().as_u16(), real.headers().get("oncekey-outcome")), (201, None), "{outcomes:?}");
+            assert!(replayed(&harness.send(event()).await));
+            assert_eq!(harness.runs(), 2);
+        }
     }
-    assert_eq!(harness.send(event()).await.body(), "run 1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn method_override_cannot_suppress_webhook() {
+    let upstream =
+        Upstream::new(async |number| Ok(if number == 0 { created("another handler") } else { respond(200) }));
+    let harness = Setup::with_route(webhook()).start(upstream).await;
+    let mut forged = event();
+    forged.headers_mut().insert("x-http-method-override", "OPTIONS".parse().unwrap());
+    assert_eq!(harness.send(forged).await.body(), "another handler");
+    assert_eq!(harness.send(event()).await.body(), "private");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_header_or_setting_makes_the_error_of_a_webhook_final() {
+    let trusting = webhook().policy(|policy| policy.recording.trust_outcome = true);
+    let unlisted = webhook().policy(|policy| policy.recording.release_status = StatusSet::default());
+    for route in [trusting, unlisted] {
+        for status in [302, 400, 500] {
+            let harness = Setup::with_route(route.clone()).start(Upstream::respond_with(move || respond(status))).await;
+            for runs in [1, 2] {
+                assert_eq!((harness.send(event()).await.status().as_u16(), harness.runs()), (status, runs));
+            }
+        }
+    }
 }

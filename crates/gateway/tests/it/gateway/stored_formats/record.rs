@@ -100,7 +100,12 @@ fn cases() -> Vec<Case> {
         // Kinds of key and scope.
         order(r#""quoted,\"key\"""#, &[]),
         post("composite", "/composite?shop=a:b%25", &[ACCOUNT, JSON], r#"{"id":7}"#),
-        post("webhook", "/Webhook/", &[JSON, "X-Test-Body: none"], r#"{"id":"evt_1"}"#),
+        post(
+            "webhook",
+            "/Webhook/",
+            &[JSON, "X-Test-Body: none", "X-Test-Header: Oncekey-Outcome: completed"],
+            r#"{"id":"evt_1"}"#,
+        ),
         post("authorization", "/orders", &["Authorization: Bearer secret"], ""),
         post("cookie", "/orders", &["Cookie: theme=dark; session=secret"], ""),
         post("secret-header", "/orders", &["X-Api-Key: secret"], ""),
