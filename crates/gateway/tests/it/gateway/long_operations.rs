@@ -4,7 +4,9 @@
 //! `x-serial`. It holds a request with `x-test-gate` until the test opens that gate.
 
 use futures_util::future::join_all;
-use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse, scratch_dir, wait_until};
+use oncekey_testkit::{
+    CountingUpstream, Process, TEST_TIMEOUT, TestRequest, TestResponse, free_address, node, scratch_dir, wait_until,
+};
 use serde_json::json;
 
 use super::copy::{open, sqlite_url};
@@ -303,4 +305,18 @@ async fn crash_is_reported_once_the_lease_ends_on_postgres() {
 #[tokio::test]
 async fn crash_is_reported_once_the_lease_ends_on_redis() {
     assert_crash_is_reported_once_the_lease_ends(&redis(RedisVariant::Cluster).await).await;
+}
+
+#[tokio::test]
+async fn chromium_polls_from_another_origin() {
+    let api = free_address().expect("allocate port");
+    let gateway =
+        Gateway::start(&format!("http://{api}"), &format!("cors.origins = ['http://{api}']\n{SETTINGS}")).await;
+    let mut command = node().expect("Node.js is installed");
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/cross_origin_poll.cjs"));
+    command.arg(api.port().to_string()).arg(format!("http://{}", gateway.address));
+    let mut browser = Process::start(&mut command).expect("start Node.js");
+    let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
+    assert!(status.success(), "{:?}", browser.stderr().all());
+    assert_eq!(browser.stdout().wait_for_eof().await, ["201 paid"]);
 }

@@ -1,7 +1,7 @@
 //! CORS headers on replays and generated responses.
 
 use http::{Request, Response};
-use oncekey_tower::{AllowedOrigin, Cors, Idempotency, ResponseBody};
+use oncekey_tower::{AllowedOrigin, Cors, Idempotency, ResponseBody, Route};
 use tower::Layer as _;
 
 use crate::layer::bodies::full;
@@ -79,6 +79,39 @@ async fn generated_responses_have_cors_headers() {
         assert_eq!(header_values(&response, "access-control-allow-credentials"), ["true"]);
         assert!(header_values(&response, "access-control-expose-headers").concat().contains("Location"));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_preflight_of_a_listed_origin_for_a_poll_is_answered() {
+    let start = async |route: Route| {
+        let cors = Cors::new([SHOP.parse().unwrap()]).allow_credentials(true);
+        builder().route(route).cors(cors).build().await.unwrap().layer().layer(Upstream::counting())
+    };
+    let preflight = |path: &str| Request::options(path).header("Access-Control-Request-Method", "GET");
+    let poll = format!("/oncekey/operations/{}", id("k"));
+    let mut service = start(orders().response_timeout(SECOND)).await;
+
+    let request = preflight(&poll).header("Access-Control-Request-Headers", "authorization,prefer");
+    let response = send(&mut service, request, SHOP).await;
+    assert_eq!((response.status().as_u16(), header_values(&response, ALLOW_ORIGIN)), (200, vec![SHOP]));
+    assert_eq!(header_values(&response, "access-control-allow-headers"), ["authorization,prefer"]);
+    assert_eq!(header_values(&response, "access-control-allow-credentials"), ["true"]);
+    assert!(!response.headers().contains_key("access-control-allow-methods"));
+    assert_eq!(send(&mut service, preflight(&poll), SHOP).await.status(), 200);
+
+    // The inner service answers 201.
+    for (request, origin) in [
+        (preflight(&poll), ADMIN),
+        (Request::options(&poll), SHOP),
+        (preflight("/orders"), SHOP),
+        (preflight(&format!("/orders?oncekey-operation={}", id("k"))), SHOP),
+        (preflight("/oncekey/operations/..%2F..%2Forders"), SHOP),
+        (preflight(&format!("{poll}/cancel")), SHOP),
+    ] {
+        let context = format!("{request:?} from {origin}");
+        assert_eq!(send(&mut service, request, origin).await.status(), 201, "{context}");
+    }
+    assert_eq!(send(&mut start(orders()).await, preflight(&poll), SHOP).await.status(), 201, "no route has polls");
 }
 
 #[tokio::test(start_paused = true)]
