@@ -56,7 +56,7 @@ impl SentKey {
 }
 
 pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
-    HeaderValue::try_from(text.to_string()).expect("IDs, numbers and URIs are valid header values")
+    HeaderValue::try_from(text.to_string()).expect("IDs, numbers and digests are valid header values")
 }
 
 /// Builds the response for the request that executed.

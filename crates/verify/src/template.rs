@@ -209,7 +209,7 @@ fn parse_callers(lines: &[String], key_header: &HeaderName) -> Result<(HeaderMap
 
 fn parse_header(line: &str) -> Option<(HeaderName, HeaderValue)> {
     let (name, value) = line.split_once(':')?;
-    Some((name.parse().ok()?, value.trim().parse().ok()?))
+    Some((name.parse().ok()?, HeaderValue::from_bytes(value.trim().as_bytes()).ok()?))
 }
 
 /// Adds random credentials to `first` if it has none. Returns the headers in which a second, invented

@@ -71,6 +71,13 @@ async fn advice_for_an_unconfirmed_webhook_names_the_header() {
 }
 
 #[tokio::test]
+async fn header_may_have_utf8() {
+    let (_upstream, gateway) = setup("").await;
+    let output = verify(&[&format!("http://{}/orders", gateway.address), "-H", "X-Account-Id: Zoë"], &[]).await;
+    assert!(output.status.success(), "{output:?}");
+}
+
+#[tokio::test]
 async fn unprotected_api_fails() {
     let (upstream, directory) = (CountingUpstream::start().await, scratch_dir().expect("create directory"));
     let junit = directory.path().join("verify.xml");

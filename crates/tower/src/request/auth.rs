@@ -19,7 +19,7 @@ use pin_project_lite::pin_project;
 use serde_json::{Value, json};
 
 use crate::body::{BodyError, ResponseBody};
-use crate::request::uri::{method_overrides, original_uri};
+use crate::request::uri::{method_overrides, original_uri, url_header};
 use crate::response::cors::Generated;
 use crate::response::original_response;
 use crate::route::Route;
@@ -155,7 +155,7 @@ impl ForwardAuth {
         };
         headers.insert(FORWARDED_HOST, host);
         headers.insert(FORWARDED_METHOD, HeaderValue::from_str(method)?);
-        headers.insert(FORWARDED_URI, HeaderValue::from_str(target)?);
+        headers.insert(FORWARDED_URI, url_header(target));
         let response = tokio::time::timeout(self.timeout, (self.send)(headers)).await??;
         match response.status().as_u16() {
             200..500 => Ok(response),

@@ -236,3 +236,17 @@ async fn json_denial_has_an_error_member_in_stripe_profile() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn target_in_raw_utf8_is_authorized_in_its_encoded_form() {
+    let (harness, calls) = start(route_at("/{name}").response_timeout(MINUTE)).await;
+    for (key, target) in [("raw", "/café?q=é%20"), ("encoded", "/caf%C3%A9?q=%C3%A9%20")] {
+        let response = harness.send(with_token(post(key).uri(target), "ann.1")).await;
+        assert_eq!(response.status(), 201, "{target}");
+        assert_eq!(calls.lock().pop().unwrap()["x-forwarded-uri"], "/caf%C3%A9?q=%C3%A9%20");
+
+        let poll = format!("/oncekey/operations/{}", header_values(&response, "oncekey-operation-id")[0]);
+        assert_eq!(harness.send(with_token(Request::get(poll), "ann.1")).await.status(), 201, "{target}");
+        assert_eq!(calls.lock().pop().unwrap()["x-forwarded-uri"], "/caf%C3%A9");
+    }
+}

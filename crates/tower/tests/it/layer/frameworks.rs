@@ -293,6 +293,17 @@ mod nested_routers {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn location_encodes_a_path_in_raw_utf8() {
+        let oncekey = with_polls("/orders").build().await.unwrap();
+        let app = Router::new().nest("/{shop}", slow_api().layer(oncekey.layer()));
+        let location = format!("/caf%C3%A9/orders?oncekey-operation={}", id("k"));
+        let raw_location = location.replace("%C3%A9", "é");
+        for request in [order("/café/orders", Some("k")), poll(&location, "acc-1"), poll(&raw_location, "acc-1")] {
+            assert_eq!(header_values(&app.clone().oneshot(request).await.unwrap(), "Location"), [&location]);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn location_never_names_another_host() {
         // A browser would resolve `//orders` to the host `orders`. The prefix `/.` keeps it a path.
         let oncekey = with_polls("/orders").build().await.unwrap();

@@ -115,7 +115,7 @@ async fn operations_path_can_be_changed() {
 
 #[tokio::test]
 async fn invalid_operations_path_fails_startup() {
-    for path in ["", "status", "/status/", "/a\nb", "/a?b"] {
+    for path in ["", "status", "/status/", "/a\nb", "/a?b", "/café"] {
         let result = builder().operations_path(path).build().await;
         assert!(matches!(result, Err(BuildError::OperationsPath(_))), "{path:?}");
     }
