@@ -92,6 +92,19 @@ async fn valid_setup_passes_without_modifying_store() {
 }
 
 #[tokio::test]
+async fn shadow_routes_alone_guarantee_nothing() {
+    let shadow = "[[route]]\npath = '/orders'\nmode = 'shadow'\nmin_guarantee = 'at_most_once'\n";
+    for (other_route, level) in [("", "best_effort"), ("[[route]]\n", "at_most_once")] {
+        let (upstream, gateway) = setup(&[shadow, other_route].concat()).await;
+        let output = gateway.run_cli_with_env(&[], &["check", "--json", "--upstream", &upstream.url()]);
+        let report = Report::parse(&output);
+        assert!(report.mentions("ok", &format!("weakest route: {level}")), "{report:?}");
+        assert!(report.mentions("warning", "route /orders is in shadow mode, and protects nothing"), "{report:?}");
+        assert_eq!(gateway.stats().await["guarantee"], level);
+    }
+}
+
+#[tokio::test]
 async fn missing_store_is_reported_not_created() {
     let upstream = CountingUpstream::start().await;
     let directory = scratch_dir().expect("create directory");
