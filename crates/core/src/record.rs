@@ -134,7 +134,7 @@ pub struct Origin {
 /// Lifetimes stored with a claim, so that any node can expire the record without knowing its route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lifetimes {
-    /// Time from the claim to its deadline: `upstream_timeout` + `lease`.
+    /// Time from the claim to its deadline: `upstream_timeout` + `node_lease`.
     pub run: Duration,
     /// How long the record is retained after it becomes `completed` or `failed`.
     pub ttl: Duration,

@@ -19,7 +19,7 @@ pub(crate) fn body_budget(settings: &Settings) -> u64 {
 pub(crate) fn engine_settings(settings: &Settings) -> oncekey_tower::Settings {
     let share = settings.max_buffer_size.value / MEMORY_SHARES;
     let mut engine = oncekey_tower::Settings::default();
-    engine.lease = settings.lease.value;
+    engine.node_lease = settings.node_lease.value;
     engine.replay_cache_ttl = settings.replay_cache_ttl.value;
     engine.cache_bytes = share;
     engine.store_timeout = settings.store_timeout.value;
@@ -41,6 +41,6 @@ pub(crate) fn server_options(settings: &Settings) -> ServerOptions {
         header_read_timeout: settings.header_read_timeout.value,
         body_read_timeout: settings.body_read_timeout.value,
         write_timeout: settings.write_timeout.value,
-        idle_timeout: settings.idle_timeout.value,
+        idle_timeout: settings.client_idle_timeout.value,
     }
 }

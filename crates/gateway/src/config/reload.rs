@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn equivalent_values_are_unchanged() {
         let needs_restart =
-            reload_with("lease = \"60s\"\n", "\nlease = \"1m\"\nnamespace = \"overridden-by-the-flag\"\n")
+            reload_with("node_lease = \"60s\"\n", "\nnode_lease = \"1m\"\nnamespace = \"overridden-by-the-flag\"\n")
                 .expect("valid config")
                 .1;
         assert!(needs_restart.is_empty(), "{needs_restart:?}");
@@ -146,9 +146,12 @@ mod tests {
     #[test]
     fn removed_setting_reverts_to_default() {
         let (config, needs_restart) =
-            reload_with("shutdown_timeout = \"5m\"\nlease = \"1m\"\n", "# all built in\n").expect("valid config");
-        assert_eq!((config.settings.shutdown_timeout.value.as_secs(), config.settings.lease.value.as_secs()), (70, 60));
-        assert_eq!(needs_restart, ["lease"]);
+            reload_with("shutdown_timeout = \"5m\"\nnode_lease = \"1m\"\n", "# all built in\n").expect("valid config");
+        assert_eq!(
+            (config.settings.shutdown_timeout.value.as_secs(), config.settings.node_lease.value.as_secs()),
+            (70, 60)
+        );
+        assert_eq!(needs_restart, ["node_lease"]);
     }
 
     #[test]

@@ -70,7 +70,7 @@ fn check_config_output_round_trips() {
 #[test]
 fn invalid_config_is_rejected_with_all_errors() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write_file(directory.path(), "oncekey.toml", "listn = 1\nlease = \"1ms\"\n");
+    let file = write_file(directory.path(), "oncekey.toml", "listn = 1\nnode_lease = \"1ms\"\n");
     for arguments in [
         &["check-config", &file][..],
         &["serve", "--config", &file],
@@ -84,7 +84,7 @@ fn invalid_config_is_rejected_with_all_errors() {
         assert!(output.stdout.is_empty());
         let expected = format!(
             "{file}:1:1: listn: no such setting; did you mean `listen`?\n\
-             {file}:2:9: lease: 1ms is out of range; allowed: a duration from 1s to 1h\n"
+             {file}:2:14: node_lease: 1ms is out of range; allowed: a duration from 1s to 1h\n"
         );
         assert_eq!(stderr(&output), expected);
     }

@@ -116,7 +116,7 @@ fn completed_response(found: &RecordSnapshot) -> Option<&Arc<RecordedResponse>> 
 /// The new expiry covers the longest life that the new record can have: its attempt runs until the deadline, it stays
 /// unknown for `unknown_ttl`, an operator resolves it at the last moment, and it is then kept for `ttl`.
 async fn extend(node: &Node, call: &Call, redirects: &[RecordSnapshot]) -> bool {
-    let lifetimes = call.policy.timing.lifetimes(node.settings.lease);
+    let lifetimes = call.policy.timing.lifetimes(node.settings.node_lease);
     for RecordSnapshot { record, now, .. } in redirects {
         let needed = now.after(lifetimes.run).after(lifetimes.unknown_ttl).after(lifetimes.ttl);
         // Extend by more than is needed, so that duplicates that arrive soon afterwards need not write again.

@@ -15,7 +15,7 @@ pub struct Settings {
     ///
     /// After a node crashes, retries of its operations wait up to this long. A node that is paused, or cannot reach the
     /// store, for longer than this is treated as dead. Defaults to 30 seconds.
-    pub lease: Duration,
+    pub node_lease: Duration,
     /// How long a completed record may be replayed from memory. Zero disables the cache. Defaults to 1 second.
     pub replay_cache_ttl: Duration,
     /// The size limit of the replay cache in bytes. Defaults to 32 MiB.
@@ -43,8 +43,8 @@ pub struct Settings {
 
 impl Settings {
     pub(super) fn bounded(mut self) -> Self {
-        let Self { lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval, .. } = &mut self;
-        for duration in [lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] {
+        let Self { node_lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval, .. } = &mut self;
+        for duration in [node_lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] {
             *duration = MAX_TIMEOUT.min(*duration);
         }
         self
@@ -54,7 +54,7 @@ impl Settings {
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            lease: Duration::from_secs(30),
+            node_lease: Duration::from_secs(30),
             replay_cache_ttl: Duration::from_secs(1),
             cache_bytes: 32 * 1024 * 1024,
             store_timeout: Duration::from_secs(5),

@@ -189,10 +189,10 @@ fn invalid_scopes_are_explained() {
 #[test]
 fn invalid_durations_are_explained() {
     let cases = [
-        ("lease = \"999ms\"", "1:9: lease: 999ms is out of range"),
-        ("lease = 30", "1:9: lease: 30 needs a unit, like \"30s\" or \"30ms\""),
-        ("lease = \"30\"", "1:9: lease: `30` needs a unit: ms, s, m, h or d"),
-        ("lease = \"1 month\"", "1:9: lease: ` month` is not a time unit; units are ms, s, m, h and d"),
+        ("node_lease = \"999ms\"", "1:14: node_lease: 999ms is out of range"),
+        ("node_lease = 30", "1:14: node_lease: 30 needs a unit, like \"30s\" or \"30ms\""),
+        ("node_lease = \"30\"", "1:14: node_lease: `30` needs a unit: ms, s, m, h or d"),
+        ("node_lease = \"1 month\"", "1:14: node_lease: ` month` is not a time unit; units are ms, s, m, h and d"),
     ];
     assert_errors(&cases, "; allowed: a duration from 1s to 1h");
 }
@@ -295,12 +295,12 @@ fn invalid_route_paths_are_explained() {
 
 #[test]
 fn all_errors_are_reported_in_file_order() {
-    let text = "lease = 1\n[defaults]\nfoo = 1\n[[route]]\nduplicate_wait = true\non_unknown = \"later\"\n";
+    let text = "node_lease = 1\n[defaults]\nfoo = 1\n[[route]]\nduplicate_wait = true\non_unknown = \"later\"\n";
     let environment = Environment::from([("ONCEKEY_TTL", "2")]);
     let error = load_with(text, environment, Vec::new()).expect_err("invalid config");
     let starts: Vec<_> = error.lines().map(|line| line.split(": ").take(2).collect::<Vec<_>>().join(" ")).collect();
     let expected = [
-        "oncekey.toml:1:9 lease",
+        "oncekey.toml:1:14 node_lease",
         "oncekey.toml:3:1 defaults.foo",
         "oncekey.toml:5:18 route.duplicate_wait",
         "oncekey.toml:6:14 route.on_unknown",
@@ -312,9 +312,9 @@ fn all_errors_are_reported_in_file_order() {
 #[test]
 fn syntax_errors_include_position() {
     for (text, prefix) in [
-        ("lease = \"30s\"\nlisten =\n", "oncekey.toml:2:9: invalid TOML: "),
-        ("lease = \"1s\"\nlease = \"2s\"\n", "oncekey.toml:2:1: invalid TOML: "),
-        ("lease = \"30s\n", "oncekey.toml:1:"),
+        ("node_lease = \"30s\"\nlisten =\n", "oncekey.toml:2:9: invalid TOML: "),
+        ("node_lease = \"1s\"\nnode_lease = \"2s\"\n", "oncekey.toml:2:1: invalid TOML: "),
+        ("node_lease = \"30s\n", "oncekey.toml:1:"),
         ("[admin\n", "oncekey.toml:1:"),
     ] {
         let error = load_error(text);

@@ -11,7 +11,7 @@ const EXAMPLE: &str = include_str!("../../../../../docs/oncekey.example.toml");
 const CUSTOMIZED: &str = r#"
 listen = "[::1]:18080"
 store = 'sqlite:C:\data "x".db'
-lease = "1m30s"
+node_lease = "1m30s"
 max_buffer_size = 1000000000
 single_node = true
 sweep = { interval = "90s", batch_size = 5 }

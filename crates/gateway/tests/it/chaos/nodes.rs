@@ -27,7 +27,7 @@ pub(super) const NODES: usize = 3;
 pub(super) const RECORD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeouts are short enough for faults to exceed them.
-const SETTINGS: &str = "lease = '2s'\nstore_timeout = '2s'\nshutdown_timeout = '3s'\nsweep.interval = '1s'\n\
+const SETTINGS: &str = "node_lease = '2s'\nstore_timeout = '2s'\nshutdown_timeout = '3s'\nsweep.interval = '1s'\n\
     start_timeout = '10m'\ndefaults.duplicate_wait = '2s'\ndefaults.upstream_timeout = '8s'\n\
     defaults.max_attempts = 100";
 

@@ -182,7 +182,7 @@ async fn reports_the_level_of_a_store_that_can_lose_commits() {
 #[tokio::test]
 async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
     let (store, upstream) = (postgres_url().await, CountingUpstream::start().await);
-    let settings = "namespace = 'shop'\nlease = '3s'\n[[route]]\npath = '/orders'\nresponse_timeout = '10ms'\n";
+    let settings = "namespace = 'shop'\nnode_lease = '3s'\n[[route]]\npath = '/orders'\nresponse_timeout = '10ms'\n";
     let mut gateway = Gateway::on_store(&store, &upstream.url(), settings).await;
     assert_eq!(gateway.send(&keyed("running").header("x-test-gate", "never")).await.status, 202);
     upstream.wait_for_requests(1).await;
@@ -192,7 +192,7 @@ async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
     sql.execute("CREATE TABLE public.before AS TABLE oncekey.idempotency_keys").await;
     let changed = "(TABLE public.before EXCEPT TABLE oncekey.idempotency_keys) AS changed";
 
-    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_LEASE", "3s")]).await;
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NODE_LEASE", "3s")]).await;
     dashboard.wait_for_metric(r#"oncekey_records{state="unknown"} 1"#).await;
     // A sweep would have started at once, so a later heartbeat shows that there was none.
     sql.execute("CREATE TABLE public.leases AS SELECT max(alive_until) FROM oncekey.idempotency_nodes").await;

@@ -287,7 +287,7 @@ async fn webhook_is_redelivered_after_failure_but_held_after_success_without_com
 
 #[tokio::test]
 async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies() {
-    let settings = format!("lease = \"3s\"\n{ROUTE}duplicate_wait = \"100ms\"\nrecord_timeout = \"1s\"\n");
+    let settings = format!("node_lease = \"3s\"\n{ROUTE}duplicate_wait = \"100ms\"\nrecord_timeout = \"1s\"\n");
     let mut fixture = Fixture::start(&settings).await;
     fixture.sql.execute("BEGIN").await;
     let unconfirmed = fixture.send_and_commit(echo("k").header("x-test-status", "500"), "k", 1).await;
@@ -312,7 +312,7 @@ async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies(
 async fn poll_ends_the_attempt_of_a_dead_gateway() {
     // No sweep may end the attempt before the poll does.
     let settings = format!("sweep.interval = '1d'\n{ROUTE}{LONG_RECORD_TIMEOUT}response_timeout = '10ms'\n");
-    let mut fixture = Fixture::start(&format!("lease = '3s'\n{settings}")).await;
+    let mut fixture = Fixture::start(&format!("node_lease = '3s'\n{settings}")).await;
     let peer = fixture.gateway.start_peer(&fixture.upstream.url(), &settings).await;
     let request = |key| echo(key).header("x-test-gate", "never");
     let mut locations = Vec::new();

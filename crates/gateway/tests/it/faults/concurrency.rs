@@ -32,7 +32,7 @@ async fn run_round(history: &History, clients: &[Client], key: &str, delay_ms: &
 async fn run_rounds(fixture: &Fixture, workload: Workload) -> Result<Stats, String> {
     // The fixture's one-second lease could expire under this load and cause `outcome-unknown`
     // responses.
-    let builder = fixture.gateway().set("lease", "30s");
+    let builder = fixture.gateway().set("node_lease", "30s");
     let gateways = join_all((0..workload.gateways).map(|_| builder.start())).await;
     let clients: Vec<_> =
         gateways.iter().cycle().take(workload.clients).map(|gateway| Client::new(gateway.address)).collect();

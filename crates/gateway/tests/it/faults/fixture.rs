@@ -99,7 +99,7 @@ impl Fixture {
             .set("store", &self.store())
             .set("upstream", &self.upstream.url())
             .set("upstream_http", self.http_version)
-            .set("lease", "1s")
+            .set("node_lease", "1s")
             .set("duplicate_wait", "20s")
             .set("sweep_interval", "1d")
     }

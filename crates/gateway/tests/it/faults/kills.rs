@@ -84,7 +84,7 @@ impl Round {
         drop(gateway);
 
         // The long lease keeps the new gateway's own claims from expiring on a busy machine.
-        let successor = self.fixture.gateway().set("lease", "1m").set("on_unknown", on_unknown).start().await;
+        let successor = self.fixture.gateway().set("node_lease", "1m").set("on_unknown", on_unknown).start().await;
         // The first retry may execute the operation, or the second one if `on_unknown` allows it. The checker
         // needs the last to see its replay.
         for _ in 0..3 {

@@ -9,7 +9,7 @@ const KEY: &str = "panicked";
 async fn panic_at(point: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     // The lease outlasts the test, so expiry cannot be the cause of an unknown outcome.
-    let builder = fixture.gateway().set("lease", "1h").set("duplicate_wait", "100ms");
+    let builder = fixture.gateway().set("node_lease", "1h").set("duplicate_wait", "100ms");
     let gateway = builder.fault(&format!("{point}=panic")).start().await;
     for key in [KEY, KEY, KEY, "other", "other"] {
         fixture.send(gateway.address, key, &[]).await;

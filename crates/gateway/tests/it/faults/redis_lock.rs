@@ -46,7 +46,7 @@ async fn executions_after_fault(fault: fn(&RedisServer) -> io::Result<()>) -> u3
     let fixture = Fixture::on_postgres().await.with_redis_lock(server.url());
     // With `duplicate_wait` at zero, retries return at once, so the test can go on to open the gate. With
     // `replay_cache_ttl` at zero, no replay from the gateway's memory can hide a lost record.
-    let builder = fixture.gateway().set("lease", "1m").set("duplicate_wait", "0s").set("replay_cache_ttl", "0s");
+    let builder = fixture.gateway().set("node_lease", "1m").set("duplicate_wait", "0s").set("replay_cache_ttl", "0s");
     let [owner, peer] = [builder.start().await, builder.start().await];
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
     let inject = async {
@@ -104,7 +104,7 @@ async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
     let database = postgres.database().await.expect("create database");
     let mut fixture = Fixture::on_store(postgres.url(&database)).await;
     fixture.lock_url = redis.map(|redis| redis.url());
-    let builder = fixture.gateway().set("duplicate_wait", "1s").set("lease", "5m");
+    let builder = fixture.gateway().set("duplicate_wait", "1s").set("node_lease", "5m");
     let [owner, peer] = [builder.start().await, builder.start().await];
     postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);

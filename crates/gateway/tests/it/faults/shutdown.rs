@@ -17,7 +17,7 @@ const KEYS: [&str; 4] = ["one", "two", "three", "four"];
 
 /// The lease outlasts the test, so a record is unknown only if it was explicitly marked.
 fn configure(fixture: &Fixture) -> GatewayBuilder {
-    fixture.gateway().set("lease", "1h").set("duplicate_wait", "100ms")
+    fixture.gateway().set("node_lease", "1h").set("duplicate_wait", "100ms")
 }
 
 async fn wait_for_listener_close(gateway: &Gateway) {

@@ -368,7 +368,7 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
 async fn gateway_that_resumes_on_retired_store_is_unavailable() {
     let (upstream, directory) = (CountingUpstream::start().await, scratch_dir().expect("create directory"));
     let (from, to) = (postgres_url().await, sqlite_url(&directory, "new.db"));
-    let mut gateway = Gateway::on_store(&from, &upstream.url(), "lease = \"1s\"").await;
+    let mut gateway = Gateway::on_store(&from, &upstream.url(), "node_lease = \"1s\"").await;
     gateway.process.pause().expect("pause");
     let source = open(&from, "default").await;
     let has_no_leases = async || {

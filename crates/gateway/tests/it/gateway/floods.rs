@@ -48,7 +48,7 @@ async fn flood(settings: &str, prelude: impl AsRef<[u8]>, mut next: impl FnMut(u
     assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
     let growth = gateway.process.memory().expect("read memory usage").peak.saturating_sub(before);
     assert!(growth < MAX_MEMORY_GROWTH, "memory grew by {growth} bytes");
-    // `idle_timeout` is longer than this wait, so it cannot be the cause of the close.
+    // `client_idle_timeout` is longer than this wait, so it cannot be the cause of the close.
     let closed = async { while client.read().await.expect("connection should close").is_some() {} };
     tokio::time::timeout(TEST_TIMEOUT, closed).await.expect("gateway should close the connection");
     drop(client);

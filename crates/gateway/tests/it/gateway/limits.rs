@@ -45,7 +45,7 @@ async fn head_timeout_closes_connection() {
 #[tokio::test]
 async fn idle_timeout_closes_only_idle_connections() {
     // With a shorter timeout, a busy machine could close a connection before its first request is sent.
-    let (upstream, gateway) = setup("idle_timeout = \"3s\"\n").await;
+    let (upstream, gateway) = setup("client_idle_timeout = \"3s\"\n").await;
     let mut busy = gateway.raw().await;
     busy.write(raw_order("k", &["X-Test-Gate: k"])).await.expect("send");
     upstream.wait_for_requests(1).await;

@@ -254,7 +254,7 @@ async fn assert_operations_execute_once(store: &str) {
 async fn assert_crash_is_reported_once_the_lease_ends(store: &str) {
     let upstream = CountingUpstream::start().await;
     // A sweep would mark the record, and so hide a poll that ignores the lease.
-    let settings = format!("lease = '5s'\nsweep.interval = '1d'\n{SETTINGS}");
+    let settings = format!("node_lease = '5s'\nsweep.interval = '1d'\n{SETTINGS}");
     let mut owner = Gateway::on_store(store, &upstream.url(), &settings).await;
     let peer = owner.start_peer(&upstream.url(), &settings).await;
     let accepted = owner.send(&slow_order("k")).await;

@@ -91,7 +91,7 @@ async fn retry_executes_after_claim_reaches_redis_late() {
     let (upstream, server) = (CountingUpstream::start().await, start_redis("").await);
     let proxy = FaultProxy::start(server.address()).await;
     let store = format!("redis://{}", proxy.address());
-    let gateway = Gateway::on_store(&store, &upstream.url(), "store_timeout = \"1s\"\nlease = \"15s\"\n").await;
+    let gateway = Gateway::on_store(&store, &upstream.url(), "store_timeout = \"1s\"\nnode_lease = \"15s\"\n").await;
     let complete = async |key: &str| {
         wait_until("a completed order", async || (gateway.send(&order(key)).await.status == 201).then_some(())).await;
     };

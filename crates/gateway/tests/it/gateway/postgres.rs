@@ -16,7 +16,7 @@ const SETTINGS: &str = "[defaults]\nduplicate_wait = \"50s\"\n";
 async fn killed_node_leaves_outcome_unknown() {
     let upstream = CountingUpstream::start().await;
     let store = postgres_url().await;
-    let settings = format!("lease = \"1s\"\n{SETTINGS}");
+    let settings = format!("node_lease = \"1s\"\n{SETTINGS}");
     let mut owner = Gateway::on_store(&store, &upstream.url(), &settings).await;
     let peer = Gateway::on_store(&store, &upstream.url(), &settings).await;
     let slow = order("slow").header("x-test-gate", "slow");
@@ -72,7 +72,7 @@ async fn store_outage_fails_closed_and_recovers() {
 #[tokio::test]
 async fn claim_whose_outcome_was_lost_becomes_unknown() {
     let (upstream, database) = (CountingUpstream::start().await, server::database().await);
-    let settings = format!("lease = \"6s\"\n{SETTINGS}");
+    let settings = format!("node_lease = \"6s\"\n{SETTINGS}");
     let gateway = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), &settings).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     // This is the record on a standby that received only the claim.

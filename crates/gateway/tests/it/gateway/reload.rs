@@ -91,8 +91,8 @@ async fn invalid_config_is_rejected_with_all_errors() {
 async fn restart_only_settings_are_reported_and_ignored() {
     let (upstream, mut gateway) = setup("").await;
     gateway.send(&order("\"k\"")).await;
-    let log = gateway.reload("namespace = \"other\"\nlease = \"1m\"\nprofile = \"ietf\"\n").await;
-    assert!(log.contains("namespace, lease"), "{log}");
+    let log = gateway.reload("namespace = \"other\"\nnode_lease = \"1m\"\nprofile = \"ietf\"\n").await;
+    assert!(log.contains("namespace, node_lease"), "{log}");
     // A replay shows that the namespace did not change.
     assert!(gateway.send(&order("\"k\"")).await.is_replay());
     let mismatch = keyed("\"k\"").json("{}");

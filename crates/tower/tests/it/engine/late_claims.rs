@@ -16,7 +16,7 @@ async fn deliver_late(fixture: &Fixture, claim: &ClaimRequest) -> EffectiveState
     fixture.store.heal(Op::Claim);
     advance_time(Duration::from_mins(3)).await;
     granted(&fixture.store.claim(claim.clone()).await);
-    advance_time(settings().lease).await;
+    advance_time(settings().node_lease).await;
     fixture.state("k").await
 }
 
@@ -70,7 +70,7 @@ async fn copies_of_claim_do_not_occupy_released_or_purged_key() {
         // The engine recognizes a late claim by a creation time after the outcome, so the clock must
         // move.
         fixture.clock.advance(Duration::from_secs(1));
-        advance_time(settings().lease).await;
+        advance_time(settings().node_lease).await;
         assert_eq!(fixture.state("k").await, state, "the original record is left alone");
         fixture.store.purge(claim.identity.id()).await.unwrap();
         // A claim can be resent several times, so the engine must keep checking after it has ended one.
@@ -105,7 +105,7 @@ async fn claim_whose_outcome_was_lost_ends_within_a_lease() {
         fixture.store.purge(claim.identity.id()).await.unwrap();
         granted(&fixture.store.claim(claim).await);
         let _retry = (!transactional).then(|| spawn(&engine, upstream.call_with_policy("k", long_wait_policy())));
-        for _ in 0..settings().lease.as_secs() {
+        for _ in 0..settings().node_lease.as_secs() {
             fixture.clock.advance(Duration::from_secs(1));
             advance_time(Duration::from_secs(1)).await;
         }
@@ -123,6 +123,6 @@ async fn acknowledged_claims_are_not_watched() {
     for _ in 0..3 {
         engine.run(upstream.call("k")).await;
     }
-    advance_time(settings().lease).await;
+    advance_time(settings().node_lease).await;
     assert_eq!(fixture.store.calls(Op::GetMany), 0);
 }

@@ -62,7 +62,7 @@ async fn endless_durations_do_not_overflow() {
     let [lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] = [Duration::MAX; 5];
     let endless = with!(
         settings(),
-        lease = lease,
+        node_lease = lease,
         replay_cache_ttl = replay_cache_ttl,
         store_timeout = store_timeout,
         record_retry_timeout = record_retry_timeout,

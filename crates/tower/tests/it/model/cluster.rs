@@ -129,7 +129,8 @@ impl<'a> Cluster<'a> {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build().expect("start runtime");
         let connection = Arc::new(Connection::new(self.open_store(node), Arc::clone(&self.network)));
         // The replay cache may serve a purged response for a moment, which the model does not allow.
-        let settings = with!(Settings::default(), lease = LEASE, replay_cache_ttl = Duration::ZERO, cache_bytes = 0);
+        let settings =
+            with!(Settings::default(), node_lease = LEASE, replay_cache_ttl = Duration::ZERO, cache_bytes = 0);
         let starting = runtime.spawn(Engine::start(Arc::clone(&connection), self.backend.clock.clone(), settings));
         while !starting.is_finished() {
             run_until_idle(&runtime);

@@ -42,7 +42,8 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
     let url = server.url(&server.database().await.expect("create database"));
     let fixture = Fixture::on_store(url.clone()).await;
     // Disable the in-memory replay cache, which could serve retries and hide a deleted record.
-    let builder = fixture.gateway().set("lease", "1m").set("sweep_interval", "100ms").set("replay_cache_ttl", "0s");
+    let builder =
+        fixture.gateway().set("node_lease", "1m").set("sweep_interval", "100ms").set("replay_cache_ttl", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..KEYS).map(|number| format!("key-{number}")).collect();
     for key in &keys {

@@ -35,7 +35,7 @@ async fn two_connections_serve_500_clients() {
     let pooler = blocking(|| Pooler::start_with(&POSTGRES_15, 2)).await.expect("start server");
     let database = database().await;
     let fixture = Fixture::on_store(pooler.url(&database)).await;
-    let builder = fixture.gateway().set("lease", "30s").set("max_waiters_per_key", "1000");
+    let builder = fixture.gateway().set("node_lease", "30s").set("max_waiters_per_key", "1000");
     let (gateway_a, gateway_b) = tokio::join!(builder.start(), builder.start());
     let requests = (0..CLIENTS).map(|number| {
         // Switch gateways every two clients, so that both receive the shared key and unique keys.

@@ -47,7 +47,7 @@ const RUNNING: u32 = 64;
 async fn crash_during_execution(settings: &'static str) -> Result<Stats, String> {
     let server = start_server(settings).await;
     let fixture = new_fixture(&server).await;
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
+    let builder = fixture.gateway().set("node_lease", "1m").set("record_timeout", "1m");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..RUNNING).map(|number| format!("key-{number}")).collect();
     // The upstream holds these requests until the gate opens, so all are running at the crash.

@@ -29,7 +29,7 @@ fn cut_count() -> u32 {
 async fn cut_under_load(statements: &[&'static str], at: CutPoint) -> Result<Stats, String> {
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_store(proxy.url(&database().await)).await;
-    let builder = fixture.gateway().set("lease", "30s").set("sweep_interval", "100ms");
+    let builder = fixture.gateway().set("node_lease", "30s").set("sweep_interval", "100ms");
     // Start the gateways sequentially, before any cuts are enabled.
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     for statement in statements {
@@ -75,7 +75,7 @@ async fn control_sweeping_live_records() {
     let database = database().await;
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     // Disable the in-memory replay cache, which could serve retries and hide the deletion.
-    let builder = fixture.gateway().set("lease", "30s").set("replay_cache_ttl", "0s");
+    let builder = fixture.gateway().set("node_lease", "30s").set("replay_cache_ttl", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;

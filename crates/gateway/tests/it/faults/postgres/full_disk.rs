@@ -56,7 +56,7 @@ async fn run_with_full_disk(release: Release, fail_open: bool) -> Result<Stats, 
     let server = server.await.expect("join task").expect("start server");
     let fixture = Fixture::on_store(server.url(&server.database_on_small_disk().await.expect("create database"))).await;
     // The short `record_timeout` lets the gateway respond while it cannot record the outcome.
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "300ms");
+    let builder = fixture.gateway().set("node_lease", "1m").set("record_timeout", "300ms");
     let gateway_a = builder.start().await;
     let gateway_b = builder.set("fail_open", &fail_open.to_string()).start().await;
 

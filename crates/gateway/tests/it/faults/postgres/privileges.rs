@@ -19,7 +19,7 @@ async fn revoke_before_recording() -> Result<Stats, String> {
     let url = POSTGRES_15.url(&database).replace("//postgres@", &format!("//{role}@"));
     let fixture = Fixture::on_store(url).await;
     // The short `record_timeout` lets the gateway respond while it cannot record the outcome.
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "300ms");
+    let builder = fixture.gateway().set("node_lease", "1m").set("record_timeout", "300ms");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // The role owns the tables it created. Change the owner so that access depends on grants.
     sql(format!(

@@ -27,8 +27,11 @@ async fn stall_server(fail_open: bool) -> Result<Stats, String> {
     let fixture = Fixture::on_store(server.url(&server.database().await.expect("create database"))).await;
     // The lease outlasts the stall. The short timeouts let both gateways respond during it: the first
     // without having recorded its outcomes, and the second with 503.
-    let builder =
-        fixture.gateway().set("lease", "5m").set("record_timeout", "300ms").set("fail_open", &fail_open.to_string());
+    let builder = fixture
+        .gateway()
+        .set("node_lease", "5m")
+        .set("record_timeout", "300ms")
+        .set("fail_open", &fail_open.to_string());
     let (gateway_a, gateway_b) = (builder.start().await, builder.set("store_timeout", "500ms").start().await);
     let keys_with_prefix = |prefix: &str| (0..RUNNING).map(|number| format!("{prefix}-{number}")).collect::<Vec<_>>();
     let (running_keys, new_keys) = (keys_with_prefix("running"), keys_with_prefix("new"));

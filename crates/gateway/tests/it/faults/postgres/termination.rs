@@ -43,7 +43,7 @@ enum Write {
 /// Terminates the connection before `write` commits.
 async fn terminate_before_commit(write: Write) -> Result<Stats, String> {
     let (fixture, database) = new_fixture().await;
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1s");
+    let builder = fixture.gateway().set("node_lease", "1m").set("record_timeout", "1s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // Make the gateway prepare its statements with another key. If it lost the connection while
     // preparing, it would know that nothing was written, and this test needs it to be unsure.

@@ -97,7 +97,7 @@ impl PauseScenario {
     async fn new(fixture: Fixture, pause_at: Option<&str>) -> (Self, Gateway) {
         // `take_over` expects its first retry to wait on a valid claim and get `outcome-unknown`. With
         // a shorter lease, the claim might already have expired, and that retry would execute.
-        let builder = || configure(&fixture).set("lease", "4s");
+        let builder = || configure(&fixture).set("node_lease", "4s");
         let mut owner = builder();
         if let Some(point) = pause_at {
             owner = owner.fault(&format!("{point}=stop"));
