@@ -45,6 +45,7 @@ impl Server {
         let (address, admin) = (free_address()?, free_address()?);
         let mut command = Command::new(program);
         command.args(["serve", "--upstream", &format!("http://{upstream}"), "--store", store]);
+        command.args(["--scope", "header:X-Account-Id"]);
         command.args(["--listen", &address.to_string(), "--admin", &admin.to_string()]);
         // The user's settings must not affect the measurement.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ONCEKEY_")) {

@@ -99,11 +99,18 @@ impl fmt::Debug for Config {
 
 /// Loads and validates the configuration. Blocks on file I/O and has no side effects.
 pub fn load(sources: &Sources) -> Result<Config, ConfigError> {
-    let Some(path) = &sources.file else { return load_str("", "", sources) };
-    load_str(&path.display().to_string(), &file::read(path)?, sources)
+    let config = match &sources.file {
+        Some(path) => load_str(&path.display().to_string(), &file::read(path)?, sources)?,
+        None => load_str("", "", sources)?,
+    };
+    if sources.purpose == Purpose::Serve {
+        checks::require_scope(&config)?;
+    }
+    Ok(config)
 }
 
-/// Like [`load`], but takes the name and the contents of a file instead of reading [`Sources::file`].
+/// Like [`load`], but takes the name and the contents of a file instead of reading [`Sources::file`]. The text may be
+/// a part of a configuration, so it needs no scope.
 pub(crate) fn load_str(name: &str, text: &str, sources: &Sources) -> Result<Config, ConfigError> {
     let mut layers = Layers::built_in();
     let mut report = Diagnostics { errors: file::apply(name, text, &mut layers), warnings: Vec::new() };

@@ -21,7 +21,7 @@ impl Credentials {
     pub(crate) fn load(config: &Config) -> Result<Self, ConfigError> {
         let admin_tokens = config.admin_tokens()?;
         let (tls, tls_warnings) = load_tls(config).map_err(|error| error.errors)?;
-        let warnings = config.warnings.iter().cloned().chain(config.default_scope_warning()).chain(tls_warnings);
+        let warnings = config.warnings.iter().cloned().chain(tls_warnings);
         Ok(Self { admin_tokens, tls, warnings: warnings.collect() })
     }
 }

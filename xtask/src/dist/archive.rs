@@ -65,7 +65,7 @@ pub(super) fn check(archive: &Path) -> Result {
     let binary = prefix.join("bin/oncekey");
     smoke_test::run_binary(&binary)?;
 
-    read(Command::new(&binary).env_clear().arg("check-config").arg(prefix.join(CONFIG)))?;
+    check_config(&binary, &prefix.join(CONFIG))?;
     lint(Command::new("bash").arg("-n").arg(prefix.join(COMPLETIONS[0].1)))?;
     let man_pages = prefix.join(MAN_PAGES);
     lint(
@@ -81,6 +81,17 @@ pub(super) fn check(archive: &Path) -> Result {
     lint(Command::new("systemd-analyze").args(["verify", "--man=no", "--recursive-errors=no"]).arg(&unit))?;
     let threshold = format!("--threshold={MAX_EXPOSURE}");
     lint(Command::new("systemd-analyze").args(["security", "--offline=true", &threshold]).arg(&unit))
+}
+
+/// Checks that the shipped configuration leaves the scope to its user, and is valid with one.
+fn check_config(binary: &Path, file: &Path) -> Result {
+    let mut command = Command::new(binary);
+    let output = command.env_clear().arg("check-config").arg(file).output()?;
+    let names_scope = String::from_utf8_lossy(&output.stderr).contains("scope: not set");
+    if output.status.code() != Some(crate::EXIT_USAGE.into()) || !names_scope {
+        return Err(format!("{CONFIG} must be refused until its user chooses a scope, but got {output:?}").into());
+    }
+    read(command.env("ONCEKEY_SCOPE", "authorization")).map(drop)
 }
 
 /// Runs a checker. Warnings count as failures, because these programs exit with 0 after a warning.

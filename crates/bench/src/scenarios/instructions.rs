@@ -139,6 +139,7 @@ async fn start_gateway(gateway: &Path, profile: &str, upstream: &Server, args: &
     let (address, admin) = (free_address()?, free_address()?);
     let mut command = callgrind(profile, gateway)?;
     command.args(["serve", "--upstream", &format!("http://{}", upstream.address)]).args(args);
+    command.args(["--scope", "header:X-Account-Id"]);
     let mut process = Process::start(command.args([format!("--listen={address}"), format!("--admin={admin}")]))?;
     process.wait_until_ready(admin, "/readyz").await?;
     Ok(Server { process, address })

@@ -19,7 +19,7 @@ pub(crate) use records::{AuditArguments, ChangeArguments, RecordSelector, Record
 const EXAMPLES: &str = "\
 Examples:
   oncekey demo
-  oncekey serve --upstream http://127.0.0.1:3000
+  oncekey serve --upstream http://127.0.0.1:3000 --scope authorization
   oncekey records list --state unknown";
 
 /// Makes HTTP APIs execute each operation once.
@@ -92,7 +92,7 @@ fn flag(name: &'static str) -> Arg {
         }
         "--scope" => (
             "SOURCE",
-            "How callers are identified, such as authorization or header:NAME; required unless listening on loopback",
+            "How callers are identified, such as authorization or cookie:NAME; required unless the configuration sets it",
         ),
         "--store" => ("URL", "Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]"),
         "--redis-lock" => {
@@ -343,7 +343,7 @@ mod tests {
         let load = |line| {
             load(&parse(line).expect("valid arguments").sources).map(|config| config.settings.redis_lock.is_some())
         };
-        assert!(matches!(load("oncekey serve --store postgres://h/d --redis-lock redis://h"), Ok(true)));
+        assert!(matches!(load("oncekey serve --scope path --store postgres://h/d --redis-lock redis://h"), Ok(true)));
         let error = load("oncekey serve --store sqlite:x.db --redis-lock redis://h").expect_err("an embedded store");
         assert!(error.to_string().contains("flag --redis-lock: redis_lock: requires a postgres:// store"), "{error}");
     }

@@ -38,9 +38,6 @@ pub(super) fn check(config: &Config) -> Diagnostics {
         validator.check_statuses(route);
     }
     let mut report = validator.report;
-    if !config.settings.listen.ip().to_canonical().is_loopback() {
-        report.errors.extend(config.default_scope_warning());
-    }
     // A problem in `[defaults]` is found once per route that inherits it. Report it only once.
     for list in [&mut report.errors, &mut report.warnings] {
         list.sort();
@@ -49,22 +46,22 @@ pub(super) fn check(config: &Config) -> Diagnostics {
     report
 }
 
-impl Config {
-    /// Reports the first route that does not set `scope`. The default scope is a header that any client
-    /// can forge (protocol rule S7).
-    pub(crate) fn default_scope_warning(&self) -> Option<Diagnostic> {
-        let section = self.layers.routes.iter().find(|section| {
-            let layer = if section.overrides.contains("scope") { &section.overrides } else { &self.layers.defaults };
-            !layer.is_set("scope")
-        })?;
-        let message = format!(
-            "not set, and any client can forge the built-in `header:X-Account-Id`, so it only applies to a loopback \
-             `listen` address; set `scope` or pass `--scope`; allowed: {SCOPE_SOURCES}"
-        );
-        let is_implicit = section.source == ConfigSource::Default;
-        let source = if is_implicit { self.layers.top.source("listen") } else { &section.source };
-        Some(Diagnostic::new(source, "scope", message))
-    }
+/// Fails for the first route that gets no `scope` from the user or a profile (protocol rule S7). Loopback is no
+/// exception, because a proxy on the same host can pass strangers' requests on.
+pub(super) fn require_scope(config: &Config) -> Result<(), Diagnostic> {
+    let lacks_scope = |section: &&RouteSection| {
+        let layer = if section.overrides.contains("scope") { &section.overrides } else { &config.layers.defaults };
+        !layer.is_set("scope")
+    };
+    let Some(section) = config.layers.routes.iter().find(lacks_scope) else { return Ok(()) };
+    let message = format!(
+        "not set, so one caller could get another's response; say what identifies a caller, with `scope` in \
+         `[defaults]` or with `--scope`, such as `--scope authorization` for API keys; allowed: {SCOPE_SOURCES}"
+    );
+    Err(match (&section.source, &config.sources.file) {
+        (ConfigSource::Default, Some(path)) => Diagnostic::for_file(path, format!("scope: {message}")),
+        (source, _) => Diagnostic::new(source, "scope", message),
+    })
 }
 
 struct Validator<'a> {

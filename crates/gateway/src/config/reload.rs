@@ -76,11 +76,12 @@ mod tests {
     use super::*;
     use crate::config::{Flag, Sources};
 
-    /// Loads `before`, rewrites the file to `after` and reloads. `--namespace` is set both times.
+    /// Loads `before`, rewrites the file to `after` and reloads. `--namespace` and `--scope` are set both times.
     fn reload_with(before: &str, after: &str) -> Result<(Config, Vec<&'static str>), String> {
         let file = tempfile::NamedTempFile::new().expect("file is accessible");
         let flag = Flag { name: "--namespace", setting: "namespace", text: "flagged".to_owned() };
-        let sources = Sources { file: Some(file.path().to_owned()), flags: vec![flag], ..Sources::default() };
+        let scope = Flag { name: "--scope", setting: "scope", text: "path".to_owned() };
+        let sources = Sources { file: Some(file.path().to_owned()), flags: vec![flag, scope], ..Sources::default() };
         std::fs::write(file.path(), before).expect("write succeeds");
         let running = load(&sources).expect(before);
         std::fs::write(file.path(), after).expect("write succeeds");

@@ -56,6 +56,11 @@ fn defaults_lines(layers: &Layers) -> Vec<String> {
         .iter()
         .any(|name| layers.defaults.is_set(name) || layers.routes.iter().any(|route| route.overrides.contains(name)));
     for (name, line) in defaults.iter().zip(format_table(&layers.defaults, "", defaults.iter().copied())) {
+        // Leave out the built-in scope. It would count as the user's choice when the output is loaded again.
+        if *name == "scope" && !layers.defaults.is_set(name) {
+            lines.push("# scope is not set  # default".to_owned());
+            continue;
+        }
         let as_comment = has_explicit_list && STATUS_LISTS.contains(name) && !layers.defaults.is_set(name);
         lines.push(if as_comment { format!("# {line}") } else { line });
     }

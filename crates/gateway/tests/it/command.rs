@@ -10,6 +10,9 @@ pub(crate) const EXIT_USAGE: i32 = 64;
 /// The exit code for a store, upstream or other service that is unavailable.
 pub(crate) const EXIT_UNAVAILABLE: i32 = 69;
 
+/// The variable for the scope that `TestRequest::scope` sends.
+pub(crate) const SCOPE: (&str, &str) = ("ONCEKEY_SCOPE", "header:X-Account-Id");
+
 /// Returns a command for the `oncekey` binary with an empty environment.
 pub(crate) fn oncekey() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_oncekey"));

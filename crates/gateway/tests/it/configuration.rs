@@ -5,7 +5,7 @@ use std::process::Output;
 
 use oncekey_testkit::Process;
 
-use crate::command::{EXIT_USAGE, assert_failure, oncekey, run, run_with_env, stderr, stdout, stdout_json};
+use crate::command::{EXIT_USAGE, SCOPE, assert_failure, oncekey, run, run_with_env, stderr, stdout, stdout_json};
 
 fn write_file(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
@@ -44,7 +44,7 @@ fn invalid_arguments_are_usage_errors() {
         assert_eq!(output.status.code(), Some(EXIT_USAGE), "{arguments:?}");
         assert!(output.stdout.is_empty() && !output.stderr.is_empty(), "{arguments:?}");
     }
-    assert_eq!(run_with_env(&["check-config"], &[("RUST_LOG", "oncekey=loud")]).status.code(), Some(EXIT_USAGE));
+    assert_eq!(run_with_env(&["check-config"], &[SCOPE, ("RUST_LOG", "oncekey=loud")]).status.code(), Some(EXIT_USAGE));
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn errors_name_variable_or_flag() {
 
 #[test]
 fn secrets_are_never_printed() {
-    let environment = [("ONCEKEY_ADMIN_TOKEN", "s3cret-token")];
+    let environment = [SCOPE, ("ONCEKEY_ADMIN_TOKEN", "s3cret-token")];
     let output = run_with_env(&["check-config"], &environment);
     assert_eq!(output.status.code(), Some(0));
     assert!(!stdout(&output).contains("s3cret") && !stderr(&output).contains("s3cret"));
@@ -192,7 +192,7 @@ fn private_key_of_a_store_is_not_printed() {
 fn unusual_paths_are_not_taken_for_secrets() {
     let long = "/run/secrets/production/gateway/certificates/current/private/key";
     for path in [long, &long[1..], "My keys/server key.pem", "/run/credentials/oncekey@shop.service/key", "env=a/key"] {
-        let output = run_with_env(&["check-config"], &[("ONCEKEY_TLS_CERT", path), ("ONCEKEY_TLS_KEY", path)]);
+        let output = run_with_env(&["check-config"], &[SCOPE, ("ONCEKEY_TLS_CERT", path), ("ONCEKEY_TLS_KEY", path)]);
         assert!(output.status.success() && stdout(&output).contains(path), "{output:?}");
     }
 }
@@ -200,7 +200,11 @@ fn unusual_paths_are_not_taken_for_secrets() {
 #[test]
 fn missing_secret_warns_in_check_config_and_fails_serve() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write_file(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n");
+    let file = write_file(
+        directory.path(),
+        "oncekey.toml",
+        "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n[defaults]\nscope = ['path']",
+    );
     let expected = format!("{file}:2:9: admin.token: ONCEKEY_ADMIN_TOKEN is not set");
     let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
@@ -240,7 +244,8 @@ fn check_config_validates_jwks_file() {
 fn config_file_is_not_loaded_implicitly() {
     let directory = tempfile::tempdir().expect("create temp dir");
     write_file(directory.path(), "oncekey.toml", "nonsense");
-    let output = oncekey().arg("check-config").current_dir(directory.path()).output().expect("run oncekey");
+    let output =
+        oncekey().arg("check-config").envs([SCOPE]).current_dir(directory.path()).output().expect("run oncekey");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
 }
 
@@ -250,7 +255,7 @@ fn commands_read_the_file_in_the_variable_and_name_their_store() {
     let store = directory.path().join("records.db").display().to_string();
     let [shop, other] = ["shop", "other"]
         .map(|name| write_file(directory.path(), name, &format!("store = 'sqlite:{store}'\nnamespace = '{name}'")));
-    let run_in_pod = |arguments: &[&str]| run_with_env(arguments, &[("ONCEKEY_CONFIG", &shop)]);
+    let run_in_pod = |arguments: &[&str]| run_with_env(arguments, &[SCOPE, ("ONCEKEY_CONFIG", &shop)]);
     assert!(stderr(&run_in_pod(&["migrate"])).contains(&store));
 
     assert_eq!(stdout_json(&run_in_pod(&["stats", "--json"]))["namespace"], "shop");
@@ -289,7 +294,7 @@ async fn ignored_file_in_the_working_directory_is_reported() {
     assert!(!warns(&["completions", "bash"], ""));
 
     let mut serve = oncekey();
-    serve.current_dir(&directory).args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"]);
+    serve.current_dir(&directory).args(["serve", "--scope=path", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"]);
     let gateway = Process::start(&mut serve).expect("start oncekey");
     gateway.stderr().wait_for(WARNING).await.expect("warning");
     let listening = gateway.stderr().wait_for("is listening").await.expect("gateway should listen");

@@ -339,14 +339,25 @@ fn header_variable_accepts_line_list_or_table() {
 }
 
 #[test]
-fn built_in_scope_is_refused_unless_listening_on_loopback() {
-    let routes = "[[route]]\npath = '/a'\nscope = ['static:a']\n[[route]]\n";
-    let error = load_error(&format!("listen = '0.0.0.0:80'\n{routes}"));
-    assert!(error.starts_with("oncekey.toml:5:1: scope: not set") && error.contains("auth:HEADER"), "{error}");
-    assert!(load_file(routes).unwrap().default_scope_warning().is_some());
-    let flag = crate::config::Flag { name: "--scope", setting: "scope", text: "header:X-Account-Id".to_owned() };
-    let chosen = load_with("listen = '0.0.0.0:80'", Environment::default(), vec![flag]).unwrap();
-    assert_eq!(chosen.default_scope_warning(), None);
+fn every_route_needs_a_scope_from_the_user_or_its_profile() {
+    let has_scopes = |text: &str| crate::config::checks::require_scope(&load_file(text).unwrap()).is_ok();
+    let own = "[[route]]\npath = '/a'\nscope = ['static:a']\n";
+    for text in [
+        own,
+        "defaults.scope = ['header:X-Account-Id']",
+        "profile = 'stripe'",
+        "profile = 'yookassa'",
+        "[[route]]\nprofile = 'webhook'",
+    ] {
+        assert!(has_scopes(text), "{text}");
+    }
+    for text in
+        ["", "listen = '0.0.0.0:80'", "defaults.mode = 'shadow'", "profile = 'stripe'\n[[route]]\nprofile = 'ietf'"]
+    {
+        assert!(!has_scopes(text), "{text}");
+    }
+    let printed = load_file(own).unwrap().to_toml();
+    assert!(has_scopes(&printed) && !has_scopes(&format!("{printed}[[route]]")), "{printed}");
 }
 
 #[test]

@@ -42,17 +42,6 @@ fn library_and_gateway_profiles_agree() {
 }
 
 #[test]
-fn profile_scope_is_accepted_on_a_public_listener() {
-    for profile in ["stripe", "yookassa", "webhook"] {
-        load_file(&format!("listen = '0.0.0.0:80'\nprofile = '{profile}'")).expect(profile);
-        load_file(&format!("listen = '0.0.0.0:80'\n[[route]]\nprofile = '{profile}'")).expect(profile);
-    }
-    // The `ietf` profile supplies no scope, and a public listener refuses the built-in one.
-    let restored = load_error("listen = '0.0.0.0:80'\nprofile = 'stripe'\n[[route]]\nprofile = 'ietf'");
-    assert!(restored.contains("scope"), "{restored}");
-}
-
-#[test]
 fn profile_flag_overrides_the_environment_and_the_file() {
     let flags = vec![Flag { name: "--profile", setting: "profile", text: "stripe".to_owned() }];
     let loaded = load_with("defaults.profile = 'ietf'", Environment::from([("ONCEKEY_PROFILE", "yookassa")]), flags);

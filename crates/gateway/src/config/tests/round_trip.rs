@@ -86,8 +86,11 @@ fn overrides_round_trip() {
 #[test]
 fn example_matches_defaults_plus_its_routes() {
     let example = load_file(EXAMPLE).expect("valid config");
-    let built_in = load_file("[[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n[[route]]\n")
-        .expect("valid config");
+    let built_in = load_file(
+        "defaults.scope = ['secret-header:X-Api-Key']\n\
+         [[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n[[route]]\n",
+    )
+    .expect("valid config");
     assert_eq!(format!("{example:?}"), format!("{built_in:?}"));
     assert!(example.warnings.is_empty());
 }

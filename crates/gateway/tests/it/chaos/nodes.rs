@@ -293,7 +293,7 @@ impl Node {
         std::fs::write(&file, format!("{}\n{settings}", own_settings.join("\n"))).expect("write file");
         let command = move || {
             let mut command = crate::command::oncekey();
-            command.arg("serve").arg("--config").arg(&file);
+            command.arg("serve").arg("--config").arg(&file).envs([crate::command::SCOPE]);
             command
         };
         Self { program: Program::start(command, address, Some(admin)), links }

@@ -374,5 +374,5 @@ async fn check_verifies_the_functions() {
         assert!(output.status.code() == Some(code) && stdout(&output).contains(message), "{change}: {output:?}");
     }
     let streaming = serve_to_exit(&fixture.store, &format!("{ROUTE}stream = true\n"));
-    assert_failure(&streaming, EXIT_USAGE, &["oncekey.toml:3:", "stream = true"]);
+    assert_failure(&streaming, EXIT_USAGE, &["oncekey.toml:4:", "stream = true"]);
 }

@@ -96,6 +96,7 @@ impl Fixture {
             None => builder,
         };
         builder
+            .set("scope", "header:X-Account-Id")
             .set("store", &self.store())
             .set("upstream", &self.upstream.url())
             .set("upstream_http", self.http_version)

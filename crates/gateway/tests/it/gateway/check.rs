@@ -10,13 +10,13 @@ use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_di
 use serde::Deserialize;
 
 use super::harness::{order, serve_in, setup};
-use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, oncekey, stderr};
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, SCOPE, oncekey, stderr};
 use crate::server;
 use crate::server::blocking;
 
 async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = oncekey();
-    command.arg("check").args(arguments).envs(environment.iter().copied());
+    command.arg("check").args(arguments).envs([SCOPE]).envs(environment.iter().copied());
     blocking(move || command.output()).await.expect("run oncekey")
 }
 

@@ -195,7 +195,7 @@ async fn gateway_continues_on_the_copy_without_repeating_anything() {
 
     run_guide(GUIDE, "Copy the records", &[("OLD", &old), ("NEW", &new)]);
     assert_failure(&serve_to_exit(&old, ""), EXIT_USAGE, &["retired", "copied to postgres"]);
-    let check = run(&["check", "--store", &old, "--upstream", &upstream.url()]);
+    let check = run(&["check", "--scope=path", "--store", &old, "--upstream", &upstream.url()]);
     assert_eq!((check.status.code(), stdout(&check).contains("retired")), (Some(EXIT_USAGE), true), "{check:?}");
 
     let gateway = Gateway::on_store_with_env(&KEY, &new, &upstream.url(), SETTINGS).await;

@@ -29,7 +29,7 @@ async fn assert_works(store: &str) {
         assert_eq!((response.status.as_u16(), response.is_replay()), (201, is_replay));
     }
     gateway.stop().await;
-    let check = ["check", "--store", store, "--upstream", &upstream.url()];
+    let check = ["check", "--scope=path", "--store", store, "--upstream", &upstream.url()];
     succeed(&check);
     succeed(&["migrate", "--store", store]);
     succeed(&["copy", "--from", store, "--to", &sqlite_url(&directory, "copy.db")]);

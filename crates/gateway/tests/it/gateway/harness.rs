@@ -81,7 +81,7 @@ impl Gateway {
         environment: &[(&str, &str)],
     ) -> Self {
         let file = directory.path().join("oncekey.toml");
-        std::fs::write(&file, settings).expect("write file");
+        std::fs::write(&file, with_scope(settings)).expect("write file");
         let (address, admin) = (free_address().expect("allocate port"), free_address().expect("allocate port"));
         let mut command = oncekey();
         command.arg("serve").arg("--config").arg(&file).args(["--store", store]);
@@ -109,7 +109,7 @@ impl Gateway {
         let before = self.process.stderr().all().len();
         // Replace the file atomically, as an editor or a mounted volume does.
         let temporary = self.file.with_extension("new");
-        std::fs::write(&temporary, settings).expect("write file");
+        std::fs::write(&temporary, with_scope(settings)).expect("write file");
         std::fs::rename(&temporary, &self.file).expect("rename file");
         self.process.hang_up().expect("SIGHUP");
         let poll = || {
@@ -218,6 +218,22 @@ impl Gateway {
     }
 }
 
+/// Adds the scope that `TestRequest::scope` sends to `[defaults]`, unless that section or a profile has a scope.
+/// A variable or a flag would override the scope of a later reload.
+pub(crate) fn with_scope(settings: &str) -> String {
+    let Ok(file) = settings.parse::<toml::Table>() else { return settings.to_owned() };
+    let default = |name: &str| file.get("defaults")?.get(name);
+    let profile = default("profile").or(file.get("profile")).and_then(toml::Value::as_str);
+    let line = format!("scope = ['{}']\n", crate::command::SCOPE.1);
+    if default("scope").is_some() || matches!(profile, Some("stripe" | "yookassa" | "webhook")) {
+        settings.to_owned()
+    } else if settings.contains("[defaults]\n") {
+        settings.replace("[defaults]\n", &format!("[defaults]\n{line}"))
+    } else {
+        format!("defaults.{line}{settings}")
+    }
+}
+
 /// Starts an upstream and a gateway in front of it, on SQLite.
 pub(crate) async fn setup(settings: &str) -> (CountingUpstream, Gateway) {
     let upstream = CountingUpstream::start().await;
@@ -228,7 +244,7 @@ pub(crate) async fn setup(settings: &str) -> (CountingUpstream, Gateway) {
 /// Runs `serve` in `directory` and expects it to exit.
 pub(crate) fn serve_in(directory: &Path, settings: &str, arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let file = directory.join("oncekey.toml");
-    std::fs::write(&file, settings).expect("write file");
+    std::fs::write(&file, with_scope(settings)).expect("write file");
     let mut command = oncekey();
     command.current_dir(directory).envs(environment.iter().copied());
     command.arg("serve").arg("--config").arg(&file).args(arguments);

@@ -184,7 +184,7 @@ async fn reload_warns_of_changes_to_the_identity_of_keys() {
     let (_upstream, mut gateway) = setup(SETTINGS).await;
     for (setting, changed) in [
         ("key_from = ['json:/id']", "key source"),
-        ("profile = 'stripe'", "scope"),
+        ("profile = 'webhook'", "scope"),
         ("", "scope"),
         ("key_format = 'uuid'", "key format"),
         ("key_header = 'X-Key'", "key source"),

@@ -181,7 +181,7 @@ async fn unusable_store_fails_startup_with_reason() {
         (empty, EXIT_UNAVAILABLE, "oncekey migrate"),
     ] {
         let mut command = oncekey();
-        command.args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--store", &store]);
+        command.args(["serve", "--scope=path", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--store", &store]);
         command.env("ONCEKEY_START_TIMEOUT", "0s").env("ONCEKEY_AUTO_MIGRATE", "false");
         let output = command.output().expect("run oncekey");
         assert_failure(&output, code, &[expected]);

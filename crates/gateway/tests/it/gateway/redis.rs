@@ -75,7 +75,9 @@ async fn wait_replicas_is_rejected_for_other_stores() {
 async fn check_reports_permissions_and_durability() {
     let server = start_redis("").await;
     let check = async |url: String| {
-        let run = move || oncekey().args(["check", "--store", &url, "--upstream", "http://127.0.0.1:1"]).output();
+        let run = move || {
+            oncekey().args(["check", "--scope=path", "--store", &url, "--upstream", "http://127.0.0.1:1"]).output()
+        };
         let output = blocking(run).await.expect("run oncekey");
         String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
     };

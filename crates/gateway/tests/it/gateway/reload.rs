@@ -71,7 +71,7 @@ async fn invalid_config_is_rejected_with_all_errors() {
     let log = log.join("\n");
     assert!(!reloaded, "{log}");
     for diagnostic in
-        ["oncekey.toml:3:18: defaults.duplicate_wait: 3 needs a unit", "oncekey.toml:6:8: route.path: invalid path"]
+        ["oncekey.toml:4:18: defaults.duplicate_wait: 3 needs a unit", "oncekey.toml:7:8: route.path: invalid path"]
     {
         assert!(log.contains(diagnostic), "{log}");
     }

@@ -62,7 +62,14 @@ fn rejects_non_database_file_without_modifying_it() {
 async fn live_but_not_ready_while_store_is_unavailable() {
     let [listen, admin, closed_port] = [(); 3].map(|()| free_address().expect("allocate port"));
     let mut command = oncekey();
-    command.args(["serve", "--upstream", "http://127.0.0.1:1", "--store", &format!("postgres://{closed_port}/orders")]);
+    command.args([
+        "serve",
+        "--scope=path",
+        "--upstream",
+        "http://127.0.0.1:1",
+        "--store",
+        &format!("postgres://{closed_port}/orders"),
+    ]);
     command.args(["--listen", &listen.to_string(), "--admin", &admin.to_string()]);
     let mut process = Process::start(&mut command).expect("run oncekey");
     process.stderr().wait_for("the store is unavailable; retrying").await.expect("connection retry should be logged");
@@ -105,7 +112,8 @@ async fn start_waiting(upstream: &CountingUpstream, store: &str, settings: &str)
     let [listen, admin] = [(); 2].map(|()| free_address().expect("allocate port"));
     let directory = scratch_dir().expect("create directory");
     let file = directory.path().join("oncekey.toml");
-    std::fs::write(&file, format!("start_timeout = '1h'\n{settings}")).expect("write file");
+    std::fs::write(&file, format!("start_timeout = '1h'\n{}", super::harness::with_scope(settings)))
+        .expect("write file");
     let mut command = oncekey();
     command.args(["serve", "--upstream", &upstream.url(), "--store", store, "--config"]).arg(file);
     command.args(["--listen", &listen.to_string(), "--admin", &admin.to_string()]);

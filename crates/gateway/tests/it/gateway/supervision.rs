@@ -43,7 +43,7 @@ async fn failed_startup_is_never_reported_as_ready() {
     let systemd = std::os::unix::net::UnixDatagram::bind(&socket).expect("bind socket");
     let store = format!("redis://{}", free_address().expect("allocate port"));
     let output = run_with_env(
-        &["serve", "--store", &store, "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"],
+        &["serve", "--scope=path", "--store", &store, "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"],
         &[("NOTIFY_SOCKET", socket.to_str().expect("UTF-8")), ("ONCEKEY_START_TIMEOUT", "0s")],
     );
     assert_failure(&output, EXIT_UNAVAILABLE, &[]);
@@ -78,7 +78,7 @@ async fn health_fails_while_the_gateway_waits_for_its_store() {
     assert_failure(&health(admin), 1, &["cannot reach the gateway", "refused"]);
 
     let mut serve = oncekey();
-    serve.args(["serve", "--listen", "127.0.0.1:0", "--admin", &admin.to_string()]);
+    serve.args(["serve", "--scope=path", "--listen", "127.0.0.1:0", "--admin", &admin.to_string()]);
     let mut gateway = Process::start(serve.arg(format!("--store=redis://{store}"))).expect("start oncekey");
     gateway.wait_until_ready(admin, "/healthz").await.expect("the admin listener should start");
     assert_failure(&health(admin), 1, &["not ready", "503 starting"]);

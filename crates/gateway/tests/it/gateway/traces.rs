@@ -302,11 +302,18 @@ async fn collector_outage_does_not_affect_requests_or_shutdown() {
 fn invalid_exporter_config_fails_startup() {
     for (name, value) in [("OTEL_TRACES_EXPORTER", "zipkin"), ("OTEL_EXPORTER_OTLP_ENDPOINT", "no url at all")] {
         let mut serve = oncekey();
-        serve.args(["serve", "--upstream", "http://127.0.0.1:1", "--store", "memory:"]).env(name, value);
+        serve
+            .args(["serve", "--scope=path", "--upstream", "http://127.0.0.1:1", "--store", "memory:"])
+            .env(name, value);
         let rejected = serve.output().expect("run command");
         assert_failure(&rejected, EXIT_USAGE, &["OTEL_"]);
     }
     // Other commands do not export spans and ignore these variables.
-    let other = oncekey().arg("check-config").env("OTEL_TRACES_EXPORTER", "zipkin").output().expect("run command");
+    let other = oncekey()
+        .arg("check-config")
+        .envs([crate::command::SCOPE])
+        .env("OTEL_TRACES_EXPORTER", "zipkin")
+        .output()
+        .expect("run command");
     assert_eq!(other.status.code(), Some(0), "{other:?}");
 }

@@ -9,7 +9,11 @@ impl TlsFixture {
     fn run(&self, arguments: &[&str], settings: &str, environment: &[(&str, &str)]) -> Output {
         self.write("oncekey.toml", settings);
         let mut command = oncekey();
-        command.args(arguments).arg(self.path("oncekey.toml")).envs(environment.iter().copied());
+        command
+            .args(arguments)
+            .arg(self.path("oncekey.toml"))
+            .envs([crate::command::SCOPE])
+            .envs(environment.iter().copied());
         command.current_dir(self.directory.path()).output().expect("run oncekey")
     }
 }
