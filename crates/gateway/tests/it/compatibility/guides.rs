@@ -70,7 +70,9 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         assert_eq!(application.executions(&handler), 3, "{sender}");
         let without_id = TestRequest::post(format!("/webhooks/{sender}")).json("{}");
         let refused = gateway.send(&without_id).await;
-        assert_eq!((refused.status.as_u16(), refused.problem()), (400, None), "the application checks the signature");
+        // GitHub's key has two parts, and the body alone is an incomplete key. The others reach the application.
+        let problem = (sender == "github").then_some("key-invalid");
+        assert_eq!((refused.status.as_u16(), refused.problem()), (400, problem), "{sender}");
     }
 }
 
