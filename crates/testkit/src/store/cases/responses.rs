@@ -66,9 +66,10 @@ pub async fn headers_round_trip(fixture: Fixture) {
 pub async fn trailers_round_trip(fixture: Fixture) {
     let mut response = RecordedResponse::clone(&samples::response("x"));
     for sum in ["2", "1", "2", "\u{e9}"] {
-        response
-            .trailers
-            .append(HeaderName::from_static("x-sum"), HeaderValue::from_str(sum).expect("value should be valid"));
+        response.trailers.append(
+            HeaderName::from_static("x-sum"),
+            HeaderValue::from_bytes(sum.as_bytes()).expect("value should be valid"),
+        );
     }
     response.trailers.insert(HeaderName::from_static("grpc-message"), HeaderValue::from_static(""));
     round_trip(&fixture, "trailers", Event::Complete, Arc::new(response.clone())).await;
