@@ -68,7 +68,7 @@ pub(super) async fn check(session: &mut Session<'_>, controls: &[(Request, Obser
         ));
     }
     session.evidence = Evidence { identifiers, counter, marks_replays };
-    describe(&session.evidence, first, &first_retry)
+    describe(session, first, &first_retry)
 }
 
 /// Retries a completed request and requires a successful response.
@@ -85,7 +85,8 @@ async fn retry(session: &mut Session<'_>, request: &Request) -> Result<Observati
     }
 }
 
-fn describe(evidence: &Evidence, original: &Observation, retry: &Observation) -> Outcome {
+fn describe(session: &Session<'_>, original: &Observation, retry: &Observation) -> Outcome {
+    let evidence = &session.evidence;
     let mut sentences = vec![match evidence.identifiers.first() {
         Some(position) => format!("Retries got the original {}, and a new key got a new one.", quote(position)),
         None if evidence.marks_replays => "Retries were marked as replays, and requests with new keys were not.".into(),
@@ -93,8 +94,11 @@ fn describe(evidence: &Evidence, original: &Observation, retry: &Observation) ->
             return Err(Verdict::inconclusive(
                 "Two executions have the same response apart from times and request IDs, and retries are not marked \
                  as replays. A replay therefore looks like a second execution.",
-                "Use an endpoint that returns a new ID for each execution, or add `Idempotent-Replayed: true` to \
-                 replays.",
+                second_execution_fix(
+                    session,
+                    "Use an endpoint that returns a new ID for each execution, or add `Idempotent-Replayed: true` to \
+                     replays.",
+                ),
             ));
         }
     }];
