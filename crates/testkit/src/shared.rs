@@ -9,8 +9,9 @@
 //! reconfigures a server starts its own [`PostgresServer`] or [`RedisServer`].
 
 use std::net::SocketAddr;
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 use std::{fs, io, mem, thread};
 
 use parking_lot::Mutex;
@@ -21,34 +22,64 @@ use crate::{
 };
 
 /// The oldest supported PostgreSQL.
-pub static POSTGRES_15: LazyLock<Postgres> = LazyLock::new(|| postgres("POSTGRES_15", Release::V15));
+pub static POSTGRES_15: Shared<Postgres> = Shared::new(|| postgres("POSTGRES_15", Release::V15));
 
 /// The newest supported PostgreSQL.
-pub static POSTGRES_18: LazyLock<Postgres> = LazyLock::new(|| postgres("POSTGRES_18", Release::V18));
+pub static POSTGRES_18: Shared<Postgres> = Shared::new(|| postgres("POSTGRES_18", Release::V18));
 
 /// PgBouncer in transaction mode, in front of [`POSTGRES_15`].
-pub static PGBOUNCER: LazyLock<Postgres> = LazyLock::new(|| {
+pub static PGBOUNCER: Shared<Postgres> = Shared::new(|| {
     let describe = |pooler: &Pooler| (pooler.address().to_string(), vec![pooler.log_file()]);
     Postgres::new(parse(&find_or_start("PGBOUNCER", || Pooler::start(&POSTGRES_15), describe)), Release::V15)
 });
 
 /// The oldest supported Redis.
-pub static REDIS_7: LazyLock<Redis> = LazyLock::new(|| redis("REDIS_7", RedisRelease::Redis7));
+pub static REDIS_7: Shared<Redis> = Shared::new(|| redis("REDIS_7", RedisRelease::Redis7));
 
 /// The newest supported Valkey.
-pub static VALKEY_9: LazyLock<Redis> = LazyLock::new(|| redis("VALKEY_9", RedisRelease::Valkey9));
+pub static VALKEY_9: Shared<Redis> = Shared::new(|| redis("VALKEY_9", RedisRelease::Valkey9));
 
 /// The URL of a Redis 7 master with one replica and three sentinels.
-pub static SENTINEL_URL: LazyLock<String> = LazyLock::new(|| {
+pub static SENTINEL_URL: Shared<String> = Shared::new(|| {
     let start = || RedisSentinels::start(RedisRelease::Redis7, 1, "");
     find_or_start("SENTINEL", start, |group| (group.url(), group.servers.iter().map(RedisServer::log_file).collect()))
 });
 
 /// The URL of a Redis 7 cluster with three masters and three replicas.
-pub static REDIS_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("REDIS_CLUSTER", RedisRelease::Redis7));
+pub static REDIS_CLUSTER_URL: Shared<String> = Shared::new(|| cluster("REDIS_CLUSTER", RedisRelease::Redis7));
 
 /// The URL of a Valkey 9 cluster with three masters and three replicas.
-pub static VALKEY_CLUSTER_URL: LazyLock<String> = LazyLock::new(|| cluster("VALKEY_CLUSTER", RedisRelease::Valkey9));
+pub static VALKEY_CLUSTER_URL: Shared<String> = Shared::new(|| cluster("VALKEY_CLUSTER", RedisRelease::Valkey9));
+
+/// A shared server or its URL. The first use finds or starts the server.
+///
+/// If that fails, each later use tries again, so every test reports the cause. A `LazyLock` would only say that it is
+/// poisoned.
+#[derive(Debug)]
+pub struct Shared<T> {
+    value: OnceLock<T>,
+    start: fn() -> T,
+}
+
+impl<T> Shared<T> {
+    /// Describes a server that `start` starts. It should panic if it cannot.
+    pub const fn new(start: fn() -> T) -> Self {
+        Self { value: OnceLock::new(), start }
+    }
+
+    /// Returns the value, and blocks while the server starts.
+    pub fn force(this: &Self) -> &T {
+        this.value.get_or_init(this.start)
+    }
+}
+
+impl<T> Deref for Shared<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        Self::force(self)
+    }
+}
 
 /// A server, or a group of servers, that this process started.
 struct StartedServer {
@@ -71,13 +102,13 @@ pub fn key_prefix() -> String {
 pub fn start_all() -> Vec<(String, String)> {
     thread::scope(|scope| {
         for postgres in [&POSTGRES_15, &POSTGRES_18, &PGBOUNCER] {
-            scope.spawn(move || LazyLock::force(postgres));
+            scope.spawn(move || Shared::force(postgres));
         }
         for redis in [&REDIS_7, &VALKEY_9] {
-            scope.spawn(move || LazyLock::force(redis));
+            scope.spawn(move || Shared::force(redis));
         }
         for url in [&SENTINEL_URL, &REDIS_CLUSTER_URL, &VALKEY_CLUSTER_URL] {
-            scope.spawn(move || LazyLock::force(url));
+            scope.spawn(move || Shared::force(url));
         }
     });
     variables()
@@ -85,7 +116,7 @@ pub fn start_all() -> Vec<(String, String)> {
 
 /// Like [`start_all`], for only [`POSTGRES_15`] and [`PGBOUNCER`].
 pub fn start_postgres() -> Vec<(String, String)> {
-    LazyLock::force(&PGBOUNCER);
+    Shared::force(&PGBOUNCER);
     variables()
 }
 

@@ -1,4 +1,4 @@
-//! The tier of the current test run, which says how thorough it is: quick, default or full.
+//! The tier of the current test run, which says how thorough it is: default or full.
 //!
 //! `.config/nextest.toml` selects the tests of each tier. Tests use this module to choose how often
 //! they repeat a scenario. A tier never changes what a scenario asserts.
@@ -6,11 +6,6 @@
 /// Returns `full` under `cargo xtask test --full`, and `default` otherwise.
 pub fn by_tier<T>(default: T, full: T) -> T {
     if is_profile("full") { full } else { default }
-}
-
-/// Returns whether the test runs under `cargo xtask test --quick`.
-pub(crate) fn is_quick() -> bool {
-    is_profile("quick")
 }
 
 /// Returns whether the runner captures this process's output and shows it only on failure. Long chaos

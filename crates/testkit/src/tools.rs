@@ -8,14 +8,7 @@ const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/test-tool
 const PYTHON_PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../python");
 
 /// Returns the installation directory of a tool.
-///
-/// Always fails in the quick tier (`cargo xtask test --quick`), which must pass on a machine without
-/// these tools.
 pub fn directory(name: &str) -> io::Result<PathBuf> {
-    if crate::tier::is_quick() {
-        let message = format!("this test needs {name}; exclude it from the quick tier in .config/nextest.toml");
-        return Err(io::Error::other(message));
-    }
     let missing = |error| io::Error::other(format!("{name} is not installed ({error}); run `cargo xtask setup`"));
     Path::new(TOOLS).join(name).canonicalize().map_err(missing)
 }

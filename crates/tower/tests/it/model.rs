@@ -12,18 +12,17 @@ mod cluster;
 #[expect(clippy::module_inception, reason = "holds the type of the same name")]
 mod model;
 mod network;
+#[cfg(feature = "system-tests")]
+mod servers;
 mod steps;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use oncekey_core::Namespace;
-use oncekey_postgres::{PostgresOptions, PostgresStore};
-use oncekey_redis::{RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store::{ManualClock, StoreHandle};
-use oncekey_testkit::shared::{POSTGRES_15, REDIS_7, key_prefix};
-use oncekey_testkit::{TEST_TIMEOUT, by_tier, scratch_dir};
+use oncekey_testkit::{by_tier, scratch_dir};
 use proptest::test_runner::{Config, RngSeed, TestError, TestRunner, contextualize_config};
 use proptest_state_machine::ReferenceStateMachine as _;
 
@@ -70,28 +69,6 @@ fn check_sqlite(seed: u64, encryption: Encryption) {
     oncekey_sqlite::migrate(&options).expect("migrate");
     check(seed, encryption, async |namespace, clock| {
         SqliteStore::open(options.clone().with_namespace(namespace), clock).expect("open store").into()
-    });
-}
-
-fn check_postgres(seed: u64, encryption: Encryption) {
-    let server = &*POSTGRES_15;
-    let runtime = tokio::runtime::Runtime::new().expect("start runtime");
-    let url = server.url(&runtime.block_on(server.database()).expect("create database"));
-    let options = PostgresOptions::from_url(&url).expect("valid URL").with_timeout(TEST_TIMEOUT);
-    runtime.block_on(oncekey_postgres::migrate(&options)).expect("migrate");
-    check(seed, encryption, async |namespace, clock| {
-        let options = options.clone().with_namespace(namespace).with_clock(clock);
-        PostgresStore::open(options).await.expect("open store").into()
-    });
-}
-
-fn check_redis(seed: u64, encryption: Encryption) {
-    let options = RedisOptions::from_url(&REDIS_7.url()).expect("valid URL");
-    let options = options.with_subprefix(&key_prefix()).with_timeout(TEST_TIMEOUT);
-    check(seed, encryption, async |namespace, clock| {
-        let options = options.clone().with_namespace(namespace).with_clock(clock);
-        oncekey_redis::migrate(options.clone()).await.expect("migrate");
-        RedisStore::open(options).await.expect("open store").into()
     });
 }
 
@@ -172,24 +149,4 @@ fn guarantees_hold_on_sqlite() {
 #[test]
 fn guarantees_hold_on_encrypted_sqlite() {
     check_sqlite(2, Encryption::On);
-}
-
-#[test]
-fn guarantees_hold_on_postgres() {
-    check_postgres(3, Encryption::Off);
-}
-
-#[test]
-fn guarantees_hold_on_encrypted_postgres() {
-    check_postgres(4, Encryption::On);
-}
-
-#[test]
-fn guarantees_hold_on_redis() {
-    check_redis(5, Encryption::Off);
-}
-
-#[test]
-fn guarantees_hold_on_encrypted_redis() {
-    check_redis(6, Encryption::On);
 }

@@ -2,9 +2,8 @@
 
 use std::net::SocketAddr;
 use std::process::Command;
-use std::sync::LazyLock;
 
-use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
+use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18, Shared};
 use oncekey_testkit::{Postgres, Process};
 use sqlx::{Connection as _, PgConnection};
 
@@ -51,7 +50,7 @@ impl TestDatabase {
             Backend::Postgres15 => &POSTGRES_15,
             Backend::Postgres18 => &POSTGRES_18,
         };
-        Self::on(tokio::task::block_in_place(|| LazyLock::force(server))).await
+        Self::on(tokio::task::block_in_place(|| Shared::force(server))).await
     }
 
     pub(crate) async fn on(server: &Postgres) -> Self {
