@@ -46,9 +46,7 @@ def in_background(call: Callable[..., Any], *args: Any, **kwargs: Any) -> Future
 
 
 def _address(server: str) -> str:
-    variable = f"ONCEKEYTEST_{server}"
-    assert variable in os.environ, f"{variable} is not set; run `cargo xtask test --only python`"
-    return os.environ[variable]
+    return os.environ[f"ONCEKEYTEST_{server}"]
 
 
 @dataclass

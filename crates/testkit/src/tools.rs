@@ -20,11 +20,11 @@ pub fn python() -> io::Result<PathBuf> {
 
 /// Returns a command for [`python`] that can also import the `oncekey` package of this workspace.
 ///
-/// Fails if `cargo xtask test` has not built the package's extension module.
+/// Fails if `cargo xtask setup` has not built the package's extension module.
 pub fn python_with_oncekey() -> io::Result<Command> {
     let package = Path::new(PYTHON_PACKAGE).canonicalize()?;
     if !package.join("oncekey/_core.abi3.so").exists() {
-        return Err(io::Error::other("the Python package is not built; run `cargo xtask test --only build`"));
+        return Err(io::Error::other("the Python package is not built; run `cargo xtask setup`"));
     }
     let mut command = Command::new(python()?);
     command.env("PYTHONPATH", package);
