@@ -6,8 +6,7 @@
 //! No escaping is needed because values cannot contain a line feed and names cannot contain a colon.
 //!
 //! Version 2 is used only for responses with trailers. It appends one or more `name:value` trailer
-//! lines and another empty line. Older releases report these records as unreadable instead of
-//! dropping the trailers, and can still read all others.
+//! lines and another empty line.
 //!
 //! Version 3 is used only for traced executions. It is version 2 with the W3C trace ID and span ID
 //! at the end of the status line, as ` TRACE-SPAN` in hex. The trailer section may be empty.
