@@ -120,6 +120,13 @@ async fn new_connections_use_rotated_password() {
     }
 }
 
+#[test]
+fn shipped_schema_is_what_migrate_prints() {
+    let command = ["migrate", "--print-sql", "--store", "postgres://localhost/shop"];
+    let is_current = stdout(&run(&command)) == oncekey_testkit::docs::read("sql/oncekey.sql");
+    assert!(is_current, "the file is out of date; run `cargo run -- {} > sql/oncekey.sql`", command.join(" "));
+}
+
 #[tokio::test]
 async fn migrate_prints_and_applies_schema_without_leaking_password() {
     let store = postgres_url().await.replace("postgres@", "postgres:s3cret@");
