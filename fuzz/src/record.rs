@@ -3,7 +3,8 @@
 //! A decoder may reject its input. If it accepts it, encoding the result must not lose anything.
 
 use bytes::Bytes;
-use oncekey_core::{Cause, Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
+use oncekey_core::{Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
+use oncekey_store::Cause;
 
 use crate::sample::neighbor;
 

@@ -1,11 +1,9 @@
 //! Types and pure functions that implement the oncekey protocol.
 //!
-//! This crate uses no async runtime, I/O, clock or randomness. Callers pass in the time as a
-//! [`Timestamp`] and generate tokens themselves. It covers:
+//! This crate uses no async runtime, I/O, clock or randomness. It covers what all of oncekey's products share:
 //!
 //! - validating a [`Key`] and a [`Scope`] and deriving their [`Identity`] and [`OperationId`];
 //! - deciding whether two requests are the same operation ([`fingerprint`]);
-//! - the state machine of a [`Record`] ([`effective_state`], [`transition()`]);
 //! - classifying and recording upstream responses ([`policy`], [`response`]);
 //! - error responses for clients ([`Problem`]);
 //! - the text of the PostgreSQL schema ([`sql`]).
@@ -46,17 +44,12 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-pub mod claim_header;
 pub mod fingerprint;
 pub mod policy;
 pub mod problem;
-pub mod record;
-pub mod redirect;
 pub mod response;
 pub mod sql;
 
-mod cause;
-mod guarantee;
 mod header_name;
 mod identity;
 mod json_text;
@@ -64,23 +57,14 @@ mod key;
 mod key_source;
 mod path;
 mod scope;
-mod timestamp;
-mod token;
 mod trace_context;
-mod transition;
 
-pub use cause::Cause;
 pub use fingerprint::{Fingerprint, Recipe};
-pub use guarantee::GuaranteeLevel;
 pub use identity::{Identity, InvalidNamespace, InvalidOperationId, Namespace, OperationId};
 pub use key::{Key, KeyError, KeyFormat};
 pub use key_source::{KeySource, KeySourceError};
 pub use path::{normalize_path, without_trailing_slash};
 pub use problem::Problem;
-pub use record::{EffectiveState, Record, State, effective_state};
 pub use response::RecordedResponse;
 pub use scope::{Scope, ScopeError, ScopeSource, ScopeSourceError, unreachable_source};
-pub use timestamp::Timestamp;
-pub use token::{OwnerId, Token};
 pub use trace_context::{InvalidTraceContext, TraceContext};
-pub use transition::{Event, TransitionError, transition};

@@ -1,7 +1,6 @@
 //! Lists and trims the audit log. `records/update.rs` writes its entries.
 
-use oncekey_core::Timestamp;
-use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES};
+use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES, Timestamp};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 

@@ -8,8 +8,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::Timestamp;
-use oncekey_store::{Counting, Gauges, Stats};
+use oncekey_store::{Counting, Gauges, Stats, Timestamp};
 use tokio_postgres::SimpleQueryRow;
 
 use crate::connection::Session;

@@ -4,8 +4,8 @@ use std::error::Error;
 use std::time::Duration;
 
 use bytes::{BufMut, BytesMut};
-use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::FOREVER;
+use oncekey_core::OperationId;
+use oncekey_store::{FOREVER, Timestamp};
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, accepts, to_sql_checked};
 
 /// A parameter with an explicit type, so the server need not infer it.

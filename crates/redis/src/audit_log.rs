@@ -4,8 +4,7 @@
 //! in a sorted set named `trail`, and the script that changes a record also adds the entry. The score
 //! is the entry's time. The member is a unique prefix followed by the encoded entry.
 
-use oncekey_core::Timestamp;
-use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES};
+use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES, Timestamp};
 
 use crate::connection::value::Value;
 use crate::connection::{RedisClient, RoutedCommand};

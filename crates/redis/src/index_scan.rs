@@ -5,8 +5,7 @@
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 
-use oncekey_core::Timestamp;
-use oncekey_store::Cursor;
+use oncekey_store::{Cursor, Timestamp};
 
 use crate::connection::{RedisClient, RoutedCommand};
 use crate::error::Error;

@@ -6,8 +6,8 @@
 //! The scan also yields the records that their index has lost, for example to eviction.
 
 use futures_util::future::try_join_all;
-use oncekey_core::{OperationId, Record, State};
-use oncekey_store::{Cursor, Filter, Page, RecordSnapshot};
+use oncekey_core::OperationId;
+use oncekey_store::{Cursor, Filter, Page, Record, RecordSnapshot, State};
 
 use crate::connection::value::Value;
 use crate::connection::{RedisClient, RoutedCommand};

@@ -2,8 +2,7 @@
 //!
 //! The buckets of a cluster can be on different servers, so the permissions are checked in each.
 
-use oncekey_core::Timestamp;
-use oncekey_store::{Guarantee, StoreError};
+use oncekey_store::{Guarantee, StoreError, Timestamp};
 
 use crate::connection::RedisClient;
 use crate::error::Error;

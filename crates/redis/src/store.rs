@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::{join, join_all};
-use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
-    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
-    RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, OwnerId,
+    Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Timestamp, Token, Update, WriteResult,
 };
 use tokio::task::JoinSet;
 

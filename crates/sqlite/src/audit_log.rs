@@ -1,7 +1,7 @@
 //! Appends to, lists and trims the audit log.
 
-use oncekey_core::{Namespace, OperationId, Timestamp};
-use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES};
+use oncekey_core::{Namespace, OperationId};
+use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES, Timestamp};
 use rusqlite::{Connection, Row, params};
 
 use crate::error::Error;

@@ -3,8 +3,8 @@
 //! Every claim inserts a new row, so listing by descending row ID (`seq`) puts the newest claim
 //! first.
 
-use oncekey_core::{Namespace, State, Timestamp};
-use oncekey_store::{Cursor, Filter, Page};
+use oncekey_core::Namespace;
+use oncekey_store::{Cursor, Filter, Page, State, Timestamp};
 use rusqlite::{Connection, params};
 
 use crate::error::Error;

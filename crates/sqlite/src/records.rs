@@ -10,9 +10,9 @@ pub(crate) mod update;
 
 use std::time::Duration;
 
-use oncekey_core::{OperationId, OwnerId, Timestamp};
+use oncekey_core::OperationId;
 use oncekey_store::transfer::{CopyStatus, check_in_service};
-use oncekey_store::{RecordSnapshot, change};
+use oncekey_store::{OwnerId, RecordSnapshot, Timestamp, change};
 use rusqlite::{Connection, params};
 
 use crate::error::Error;

@@ -5,9 +5,9 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use oncekey_core::{OperationId, Record, RecordedResponse, Timestamp};
-use oncekey_store::RecordSnapshot;
+use oncekey_core::{OperationId, RecordedResponse};
 use oncekey_store::stored::{self, Column};
+use oncekey_store::{Record, RecordSnapshot, Timestamp};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Row, params};
 

@@ -6,8 +6,8 @@
 use std::fs;
 use std::path::Path;
 
-use oncekey_core::{Namespace, Timestamp};
-use oncekey_store::{Gauges, Stats};
+use oncekey_core::Namespace;
+use oncekey_store::{Gauges, Stats, Timestamp};
 use rusqlite::{Connection, params};
 
 use crate::error::Error;
@@ -98,7 +98,7 @@ pub(crate) fn read(
 
 #[cfg(test)]
 mod tests {
-    use oncekey_core::State;
+    use oncekey_store::State;
 
     use super::*;
     use crate::SqliteOptions;

@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OperationId, OwnerId, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
-    Outcome, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    Outcome, OwnerId, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Timestamp, Token, Update,
+    WriteResult,
 };
 use rusqlite::Connection;
 

@@ -3,10 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use oncekey_core::{OperationId, Record, State, Timestamp};
+use oncekey_core::OperationId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::listing::Cursor;
+use crate::{Record, State, Timestamp};
 
 /// The maximum number of audit entries that sweeping retains in each namespace.
 pub const MAX_AUDIT_ENTRIES: u64 = 100_000;

@@ -1,7 +1,7 @@
 //! Record updates as pure functions.
 //!
 //! Stores that can run Rust between a read and a write (memory, SQLite) share these functions so
-//! that they behave identically. [`oncekey_core::transition`] decides which changes are allowed,
+//! that they behave identically. [`crate::transition()`] decides which changes are allowed,
 //! and this module fills in timestamps and counters. The store must make the read and the write
 //! atomic.
 //!
@@ -10,12 +10,9 @@
 
 use std::time::Duration;
 
-use oncekey_core::record::Times;
-use oncekey_core::{
-    EffectiveState, Event, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
-};
-
-use crate::record::ClaimRequest;
+use crate::claim::ClaimRequest;
+use crate::record::Times;
+use crate::{EffectiveState, Event, Record, State, Timestamp, Token, TransitionError, effective_state, transition};
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
 const TOKEN_ACCEPTED: bool = true;

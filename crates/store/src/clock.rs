@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use oncekey_core::Timestamp;
 use parking_lot::Mutex;
+
+use crate::Timestamp;
 
 /// A source of time. Use [`SystemClock`] in production and [`ManualClock`] in tests.
 pub trait Clock: Send + Sync + 'static {

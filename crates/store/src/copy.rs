@@ -7,14 +7,15 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt as _, stream};
-use oncekey_core::{OperationId, Record, State};
+use oncekey_core::OperationId;
 
 use crate::audit::{AuditEntry, AuditFilter};
+use crate::claim::{FullRecord, RecordSnapshot};
 use crate::error::StoreError;
 use crate::handle::StoreHandle;
 use crate::listing::Filter;
-use crate::record::{FullRecord, RecordSnapshot};
 use crate::store::{Expected, Update};
+use crate::{Record, State};
 
 /// The number of records or audit entries to read or write in one call.
 pub const PAGE_RECORDS: u16 = 500;

@@ -8,16 +8,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, Histogram, counter, histogram};
-use oncekey_core::{Event, Namespace, OperationId, OwnerId, RecordedResponse, State, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, RecordedResponse};
 use tokio::time::Instant;
 
 use crate::audit::{AuditFilter, AuditPage};
+use crate::claim::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 use crate::locks::OperationLocks;
-use crate::record::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::store::{Expected, Store, SweepStats, Update};
+use crate::{Event, OwnerId, State, Timestamp, Token};
 
 /// The client of a [`Store`]. It adds metrics, operator actions and, optionally, encryption and locks.
 /// It is cheap to clone.

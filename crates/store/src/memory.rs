@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{GuaranteeLevel, Namespace, OperationId, OwnerId, State, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
     AUDIT_RETENTION, AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock, Counting, Cursor, Expected, Filter,
-    FullRecord, Gauges, Guarantee, Outcome, Page, RecordSnapshot, Stats, Store, StoreError, StoreInfo, SweepStats,
-    SystemClock, Update, WriteResult,
+    FullRecord, Gauges, Guarantee, GuaranteeLevel, Outcome, OwnerId, Page, RecordSnapshot, State, Stats, Store,
+    StoreError, StoreInfo, SweepStats, SystemClock, Timestamp, Token, Update, WriteResult,
 };
 use table::{EncodedResponse, Entry, Table};
 

@@ -1,145 +1,205 @@
-//! The arguments and results of the store calls that claim, finish and read records.
+//! Operation records and their effective state (protocol rules E4, E5 and E9).
 //!
-//! A claim is *live* until its deadline passes or the lease of its *owner*, the node that made it,
-//! expires. An expired *claim* leaves its record in place. An expired *record* has outlived its TTL,
-//! so its key can be used again.
+//! The stored state can be out of date: a record stays `processing` after its owner dies, and stays in
+//! the store after it expires. The effective state accounts for both. The owner is the process that
+//! holds the claim.
 
+use std::fmt;
+use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::record::{Lifetimes, Origin};
-use oncekey_core::{
-    Cause, Event, Fingerprint, Identity, Namespace, OwnerId, Record, RecordedResponse, State, Timestamp, Token,
-};
+use oncekey_core::{Fingerprint, Identity};
 
-/// The longest lifetime of a record: effectively infinite, but exactly representable in every store.
-pub const FOREVER: Duration = Duration::from_hours(250 * 365 * 24);
+use crate::{Cause, OwnerId, Timestamp, Token};
 
-/// A request to claim a record. Retries of the call must use the same token.
-#[derive(Clone, Debug)]
-pub struct ClaimRequest {
+/// The stored state of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Deserialize, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    /// A claim was granted and its outcome isn't recorded yet.
+    Processing,
+    /// The outcome is recorded and is replayed until the record expires.
+    Completed,
+    /// The operation had no effect, or policy allows a retry. The same request executes again, and
+    /// a different one gets `key-reused`.
+    Failed,
+    /// The operation may or may not have taken effect.
+    Unknown,
+}
+
+impl State {
+    /// All states, in typical lifecycle order.
+    pub const ALL: [Self; 4] = [Self::Processing, Self::Completed, Self::Failed, Self::Unknown];
+
+    /// The state's name in SQL, the admin API, metrics and the command line.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Processing => "processing",
+            Self::Completed => "completed",
+            Self::Failed => "failed",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl FromStr for State {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        Self::ALL.into_iter().find(|state| state.name() == text).ok_or(())
+    }
+}
+
+/// The stored metadata of an operation. The recorded response is held separately.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
     /// Namespace, scope and key.
     pub identity: Identity,
-    /// 128 random bits, new for each claim.
+    /// The stored state. Use [`effective_state`] to account for expiry.
+    pub state: State,
+    /// The fencing token of the current claim.
     pub token: Token,
-    /// The claiming process.
+    /// The process that made the current claim.
     pub owner: OwnerId,
-    /// The request's fingerprint.
+    /// The request's fingerprint and recipe.
     pub fingerprint: Fingerprint,
-    /// Request details shown to operators.
+    /// The request that created the record.
     pub origin: Origin,
-    /// The lifetimes to store in the record. The deadline is the store's time plus `run`.
+    /// How long the record may remain in each state.
     pub lifetimes: Lifetimes,
-    /// The existing record that this claim may replace.
-    pub replaces: Option<ExpectedRecord>,
-    /// Why an earlier attempt of the replaced record may have taken effect. It becomes
-    /// [`Record::cause`], so that the outcome stays unknown if this attempt is lost too.
+    /// Lifecycle timestamps.
+    pub times: Times,
+    /// The status of the recorded response, if any.
+    pub response_status: Option<u16>,
+    /// The number of executions granted, including the current one.
+    pub attempts: u32,
+    /// The number of replays. Nodes update it in batches, so it lags by about a second and a crash
+    /// loses unsaved counts.
+    pub replays: u64,
+    /// Why the outcome is unknown. In a `processing` record, this refers to an earlier attempt.
     pub cause: Option<Cause>,
-    /// See [`Record::transactional`]. Only valid if the store
-    /// [supports it](crate::StoreHandle::supports_sql_completion).
+    /// Whether the latest attempt uses `oncekey.complete`, so that the application's writes can
+    /// only commit together with this record.
     pub transactional: bool,
 }
 
-/// The record that a claim expects to replace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ExpectedRecord {
-    /// The expected token.
-    pub token: Token,
-    /// The expected state.
-    pub state: State,
-    /// Whether the record had expired, in which case the claim starts a new operation. Otherwise
-    /// `created`, `attempts`, `replays` and the fingerprint with its recipe carry over.
-    pub expired: bool,
-}
-
-/// The result of a claim.
-#[derive(Clone, Debug)]
-pub enum ClaimResult {
-    /// The caller owns the record.
-    Granted {
-        /// The attempt number, starting at 1.
-        attempt: u32,
-        /// The store's time of the claim.
-        now: Timestamp,
-    },
-    /// An existing record prevents the claim.
-    Exists(Box<RecordSnapshot>),
-}
-
-/// A record and its owner's status at one point in time.
-#[derive(Clone, Debug)]
-pub struct RecordSnapshot {
-    /// The record as stored.
-    pub record: Record,
-    /// The response, if there is one and the call loads it. Shared between waiters.
-    pub response: Option<Arc<RecordedResponse>>,
-    /// Whether the owner's lease was valid at `now`.
-    pub owner_alive: bool,
-    /// The store's time of the read.
-    pub now: Timestamp,
-}
-
-impl RecordSnapshot {
-    /// Returns whether a store that is bound to `namespace` may return this record.
-    pub fn belongs_to(&self, namespace: &Namespace) -> bool {
-        self.record.identity.namespace() == namespace
+impl Record {
+    /// Whether retries get a recorded 5xx. Its handler may have had an effect before it failed, so an operator can
+    /// resolve it (protocol rule A5).
+    pub fn is_recorded_error(&self) -> bool {
+        self.state == State::Completed && self.response_status.is_some_and(|status| (500..600).contains(&status))
     }
 
-    /// Returns whether the record is still encrypted because its key is missing or its data is
-    /// corrupt (`record-unreadable`). It must not be treated as absent before it expires.
-    pub fn is_encrypted(&self) -> bool {
-        self.record.fingerprint.ciphertext().is_some()
-            || self.response.as_ref().is_some_and(|response| response.is_encrypted())
+    /// Returns the time from the first claim to the store time `now`.
+    pub fn age(&self, now: Timestamp) -> Duration {
+        now.since(self.times.created)
+    }
+
+    /// Returns whether the operation can be taken over without risking a second effect.
+    ///
+    /// A transactional attempt cannot commit once its token has been replaced. So this is true if the
+    /// latest attempt is transactional and no earlier attempt left an unknown outcome.
+    pub fn is_safe_to_retry(&self) -> bool {
+        self.transactional && self.cause.is_none()
+    }
+
+    /// Returns why the operation may already have taken effect, or `None` if its outcome is known. The caller must
+    /// rule out a valid claim first, because this method treats a running record as if its owner had died.
+    pub fn uncertainty(&self) -> Option<Cause> {
+        match self.state {
+            State::Processing if self.transactional => self.cause,
+            State::Processing => Some(Cause::OwnerLost),
+            State::Unknown => Some(self.cause.unwrap_or(Cause::Unspecified)),
+            State::Completed | State::Failed => None,
+        }
     }
 }
 
-/// The outcome that an owner records to finish its claim.
-#[derive(Clone, Debug)]
-pub struct Outcome {
-    /// An event for which [`Event::is_outcome`] is true.
-    pub event: Event,
-    /// The response. Always present with `Complete`, and present with `Fail` for a retryable response.
-    pub response: Option<Arc<RecordedResponse>>,
-}
-
-impl Outcome {
-    /// Returns the status of the response, if there is one.
-    pub fn status(&self) -> Option<u16> {
-        self.response.as_ref().map(|response| response.status.as_u16())
-    }
-
-    /// Returns the size of the response's body in bytes.
-    pub fn size(&self) -> usize {
-        self.response.as_ref().map_or(0, |response| response.body.stored_len())
-    }
-}
-
-/// The result of writing an outcome.
-#[derive(Clone, Debug)]
-pub enum WriteResult {
-    /// This or an earlier call wrote the outcome.
-    Written {
-        /// When the record expires.
-        expires: Timestamp,
-        /// The store's time of the write.
-        now: Timestamp,
-    },
-    /// The write was rejected because the record is missing or has a different token or an incompatible state.
-    Fenced(Option<Box<RecordSnapshot>>),
-}
-
-/// A record and its response.
+/// Describes the request that created a record, for operators.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FullRecord {
-    /// The record.
-    pub record: Record,
-    /// The recorded response.
-    pub response: Option<Arc<RecordedResponse>>,
+pub struct Origin {
+    /// The route's configured path (not the request path), or `*` if there is none.
+    pub route: Arc<str>,
+    /// The request's method.
+    pub method: Arc<str>,
+    /// The request's path, without its query.
+    pub path: Arc<str>,
 }
 
-impl FullRecord {
-    /// Returns the size in bytes of the response's body.
-    pub fn size(&self) -> usize {
-        self.response.as_ref().map_or(0, |response| response.body.stored_len())
+/// Lifetimes stored with a claim, so that any node can expire the record without knowing its route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lifetimes {
+    /// Time from the claim to its deadline: `upstream_timeout` + `node_lease`.
+    pub run: Duration,
+    /// How long the record is retained after it becomes `completed` or `failed`.
+    pub ttl: Duration,
+    /// How long the record is retained after it becomes `unknown`.
+    pub unknown_ttl: Duration,
+}
+
+/// A record's timestamps, all from the store's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Times {
+    /// When the record was first claimed.
+    pub created: Timestamp,
+    /// When the current claim was granted.
+    pub started: Timestamp,
+    /// When the record became `completed`, `failed` or `unknown`.
+    pub ended: Option<Timestamp>,
+    /// When the current claim expires, even if its owner is alive.
+    pub deadline: Timestamp,
+    /// When the record expires. `None` while `processing`.
+    pub expires: Option<Timestamp>,
+}
+
+/// The state of a record after accounting for expiry and owner liveness.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EffectiveState {
+    /// The record has expired, whether or not it has been swept.
+    Absent,
+    /// A live owner is executing the operation.
+    Processing,
+    /// The claim of a transactional attempt has expired. Any caller may take it over. Until then its
+    /// transaction can still commit, so it is reported as `processing`.
+    Abandoned,
+    /// See [`State::Completed`].
+    Completed,
+    /// See [`State::Failed`].
+    Failed,
+    /// Stored as `unknown`, or still `processing` after the owner's lease or the claim expired.
+    Unknown,
+}
+
+/// Returns the effective state of `record` at the store time `now`.
+///
+/// `owner_alive` tells whether the owner's heartbeat was valid at `now`. If `trust_clock` is false
+/// because the store's clock jumped ahead, the result is never `Absent`.
+pub fn effective_state(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> EffectiveState {
+    let claim_expired = now >= record.times.deadline || !owner_alive;
+    let expires = match record.state {
+        // No sweep has ended this claim yet, so the record has no expiry time. Count from the
+        // claim's deadline, which is the same for all nodes.
+        State::Processing if claim_expired => Some(record.times.deadline.after(record.lifetimes.unknown_ttl)),
+        // Ignore any stored expiry: expiring a running operation would let it execute twice.
+        State::Processing => None,
+        State::Completed | State::Failed | State::Unknown => record.times.expires,
+    };
+    if trust_clock && expires.is_some_and(|expires| now >= expires) {
+        return EffectiveState::Absent;
+    }
+    match record.state {
+        State::Processing if claim_expired && record.is_safe_to_retry() => EffectiveState::Abandoned,
+        State::Processing if claim_expired => EffectiveState::Unknown,
+        State::Processing => EffectiveState::Processing,
+        State::Completed => EffectiveState::Completed,
+        State::Failed => EffectiveState::Failed,
+        State::Unknown => EffectiveState::Unknown,
     }
 }

@@ -4,14 +4,15 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OperationId, OwnerId, State, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId};
 
 use crate::audit::{AuditEntry, AuditFilter, AuditPage};
+use crate::claim::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
-use crate::record::{ClaimRequest, ClaimResult, FullRecord, Outcome, RecordSnapshot, WriteResult};
 use crate::transfer::Transfer;
+use crate::{OwnerId, State, Timestamp, Token};
 
 /// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
 /// Callers use it through a [`StoreHandle`](crate::StoreHandle), which validates their arguments.
@@ -39,10 +40,10 @@ pub trait Store: Send + Sync + 'static {
     /// so that the caller can watch for the first copy to arrive late.
     async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError>;
 
-    /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it. `Written`
+    /// Writes the outcome of the claim `token` if [`crate::transition()`] allows it. `Written`
     /// means that the outcome is durable.
     ///
-    /// [`Release`](oncekey_core::Event::Release) deletes the record. Repeating it therefore yields `Fenced`, unlike
+    /// [`Release`](crate::Event::Release) deletes the record. Repeating it therefore yields `Fenced`, unlike
     /// other outcomes.
     async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
@@ -87,7 +88,7 @@ pub trait Store: Send + Sync + 'static {
     /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
     ///
     /// Records are returned as stored, but the state filter uses the effective state
-    /// ([`oncekey_core::effective_state`]).
+    /// ([`crate::effective_state`]).
     ///
     /// In a store with [native expiry](Store::sweep), completed and failed records follow all others
     /// in no particular order. No record is skipped, but a record may be listed twice.

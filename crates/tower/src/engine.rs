@@ -51,8 +51,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use oncekey_core::{Event, OperationId, OwnerId, Record, Timestamp};
-use oncekey_store::{Clock, Outcome, RecordSnapshot, StoreError, StoreHandle};
+use oncekey_core::OperationId;
+use oncekey_store::{Clock, Event, Outcome, OwnerId, Record, RecordSnapshot, StoreError, StoreHandle, Timestamp};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::Span;

@@ -110,7 +110,7 @@
 //! Items that this documentation does not show serve the gateway, and may change in any release.
 
 // Each module imports only the modules before it in this order:
-// shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
+// policy, shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
 mod body;
 mod builder;
 mod engine;
@@ -124,26 +124,20 @@ mod service;
 mod shutdown;
 mod telemetry;
 
+pub mod policy;
+
 pub use body::{BodyError, RequestBody, ResponseBody};
 pub use builder::{BuildError, Oncekey, OncekeyBuilder};
 pub use engine::{Attempt, NotExecuted, SPAN_TARGET, Settings};
 pub use layer::{Idempotency, IdempotencyLayer};
-pub use oncekey_core::{InvalidNamespace, InvalidOperationId, Namespace, OperationId, State, TraceContext};
-pub use oncekey_store::{MemoryStore, StoreError, StoreHandle};
+pub use oncekey_core::{InvalidNamespace, InvalidOperationId, Namespace, OperationId, TraceContext};
+pub use oncekey_store::{MemoryStore, State, StoreError, StoreHandle};
 pub use request::auth::ForwardAuth;
 pub use response::cors::{AllowedOrigin, Cors, InvalidOrigin};
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::RouteError;
 pub use route::{ResponseOptions, Route};
 pub use telemetry::spans::ReplaySpan;
-
-/// Types for the less common options of routes.
-pub mod policy {
-    pub use oncekey_core::fingerprint::{Field, FieldError, RecipeError};
-    pub use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
-    pub use oncekey_core::problem::{ProblemFormat, Profile};
-    pub use oncekey_core::{KeyFormat, KeySource, KeySourceError, Recipe};
-}
 
 /// What the gateway needs besides the layer's API. Like every hidden item, it may change in any release.
 #[doc(hidden)]

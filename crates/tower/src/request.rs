@@ -12,7 +12,7 @@ pub(crate) mod webhook;
 use http::request;
 use oncekey_core::fingerprint::{Body, Fingerprint, Recipe, RequestParts};
 use oncekey_core::problem::Problem;
-use oncekey_core::record::Origin;
+use oncekey_store::record::Origin;
 
 use crate::body::budget::MemoryPermit;
 use crate::body::buffer::BufferedBody;

@@ -14,7 +14,8 @@ use http::{HeaderMap, HeaderName, HeaderValue, Response, Version, response};
 use oncekey_core::problem::{Code, Problem};
 pub(crate) use oncekey_core::response::OPERATION_ID;
 use oncekey_core::response::{REPLAYED, RecordedBody, retain};
-use oncekey_core::{OperationId, RecordedResponse, Scope, claim_header};
+use oncekey_core::{OperationId, RecordedResponse, Scope};
+use oncekey_store::claim_header;
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};

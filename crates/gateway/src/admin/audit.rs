@@ -90,7 +90,7 @@ impl AuditView {
                 key: Some(subject.key),
                 route: Some(subject.route),
                 before: Some(before.name()),
-                after: after.map(oncekey_core::State::name),
+                after: after.map(oncekey_store::State::name),
                 response_status,
                 ..base
             },

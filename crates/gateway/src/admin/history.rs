@@ -2,8 +2,7 @@
 //! so earlier attempts are known only by their count.
 
 use oncekey_core::response::VALUE_MARK;
-use oncekey_core::{OwnerId, Record, State, Timestamp};
-use oncekey_store::{AuditChange, AuditEntry, RecordSnapshot};
+use oncekey_store::{AuditChange, AuditEntry, OwnerId, Record, RecordSnapshot, State, Timestamp};
 
 use crate::admin::view::EventView;
 

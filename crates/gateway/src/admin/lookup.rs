@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use oncekey_core::redirect::MAX_REDIRECTS;
 use oncekey_core::sql::SCOPE_SOURCE;
 use oncekey_core::{Identity, Key, Namespace, OperationId, Scope};
 use oncekey_store::Filter;
+use oncekey_store::redirect::MAX_REDIRECTS;
 
 /// The sources that have the same name in every configuration.
 const FIXED_SOURCES: [&str; 6] = [SCOPE_SOURCE, "authorization", "client-cert", "path", "static", "stripe-account"];

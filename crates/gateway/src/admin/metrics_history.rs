@@ -167,7 +167,7 @@ fn route_views(start: &Reading, end: &Reading, guarantees: &Guarantees) -> Vec<R
 mod tests {
     use std::collections::BTreeMap;
 
-    use oncekey_core::GuaranteeLevel;
+    use oncekey_store::GuaranteeLevel;
     use serde_json::{Value, json};
 
     use super::*;

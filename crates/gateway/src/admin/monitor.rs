@@ -157,8 +157,8 @@ fn unix_time(clock: &dyn Clock) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use oncekey_core::Timestamp;
     use oncekey_store::ManualClock;
+    use oncekey_store::Timestamp;
 
     use super::*;
 

@@ -3,8 +3,8 @@
 use axum::Json;
 use axum::extract::{Extension, Path};
 use http::{StatusCode, Uri};
-use oncekey_core::{OperationId, State};
-use oncekey_store::{ActionResult, Filter, Operator};
+use oncekey_core::OperationId;
+use oncekey_store::{ActionResult, Filter, Operator, State};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

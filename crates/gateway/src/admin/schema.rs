@@ -18,7 +18,7 @@ macro_rules! string_enum {
     };
 }
 
-string_enum!(RecordState, oncekey_core::State::ALL.map(oncekey_core::State::name));
+string_enum!(RecordState, oncekey_store::State::ALL.map(oncekey_store::State::name));
 string_enum!(StatusClass, ["5xx"]);
 string_enum!(AuditAction, ["resolve", "purge", "sweep"]);
 string_enum!(AuditSource, ["api", "cli", "sql"]);

@@ -7,8 +7,8 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHandle, SweepStats};
+use oncekey_core::OperationId;
+use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHandle, SweepStats, Timestamp};
 use tokio::time::timeout;
 
 use crate::admin::history;

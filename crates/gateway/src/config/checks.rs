@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use http::HeaderName;
-use oncekey_core::policy::{GuaranteeLimit, OnUnknown, Policy};
 use oncekey_core::{KeySource, ScopeSource, unreachable_source};
 use oncekey_tower::AllowedOrigin;
+use oncekey_tower::policy::{GuaranteeLimit, OnUnknown, Policy};
 
 use crate::config::address::{host, is_loopback};
 use crate::config::diagnostic::{ConfigSource, Diagnostics};

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
+use oncekey_core::OperationId;
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee,
-    Outcome, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
+    Outcome, OwnerId, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, SystemClock, Timestamp, Token,
+    Update, WriteResult,
 };
 
 use crate::config::{Settings, StoreUrl};

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use futures_util::future::join_all;
-use oncekey_core::GuaranteeLevel::{self, AtMostOnce, AtMostOnceUntilFailover, BestEffort, ExactlyOnce};
+use oncekey_store::GuaranteeLevel::{self, AtMostOnce, AtMostOnceUntilFailover, BestEffort, ExactlyOnce};
 use tokio::time::sleep;
 
 use self::checker::{Check, Report};

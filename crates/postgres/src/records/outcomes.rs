@@ -3,8 +3,8 @@
 //! The fast path handles the common case with a single `UPDATE`. [`FINISH`] writes the outcomes that it
 //! does not match.
 
-use oncekey_core::{Event, OperationId, State, Token, transition};
-use oncekey_store::Outcome;
+use oncekey_core::OperationId;
+use oncekey_store::{Event, Outcome, State, Token, transition};
 use tokio_postgres::types::Type;
 
 use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_LOCK_TIMEOUT, Statement, is_not_held};

@@ -8,8 +8,7 @@
 //! bitmap scan. Only a plain scan marks the index entries of finished claims as dead, so that later
 //! scans skip them.
 
-use oncekey_core::Timestamp;
-use oncekey_store::SweepStats;
+use oncekey_store::{SweepStats, Timestamp};
 use tokio_postgres::types::Type;
 
 use crate::audit_log;

@@ -1,8 +1,7 @@
 //! Read-only inspection of a database's privileges, settings and clock.
 
-use oncekey_core::Timestamp;
 use oncekey_core::sql::VERSION;
-use oncekey_store::{Guarantee, StoreError};
+use oncekey_store::{Guarantee, StoreError, Timestamp};
 use tokio_postgres::types::Type;
 
 use crate::connection::{Server, Session};

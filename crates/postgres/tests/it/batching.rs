@@ -6,8 +6,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::State;
-use oncekey_store::{ClaimResult, StoreError};
+use oncekey_store::{ClaimResult, State, StoreError};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples, written};

@@ -7,8 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::State;
-use oncekey_store::{ClaimRequest, ClaimResult, Clock, ManualClock, StoreError, StoreHandle};
+use oncekey_store::{ClaimRequest, ClaimResult, Clock, ManualClock, State, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples, written};

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::State;
 use oncekey_postgres::{PostgresOptions, PostgresStore, migrate};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
-    ClaimRequest, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, StoreError, StoreHandle,
-    WriteResult,
+    ClaimRequest, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, State, StoreError,
+    StoreHandle, WriteResult,
 };
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::store::{Actions, Fixture, START, block_on, granted, samples};

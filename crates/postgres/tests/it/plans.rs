@@ -4,8 +4,7 @@
 //! and after. The server updates those counters with a delay, which `db.flushed_count` waits out. Some
 //! tests also run through PgBouncer (`Target::Pooled`), where the store cannot use session settings.
 
-use oncekey_core::State;
-use oncekey_store::{Filter, StoreHandle};
+use oncekey_store::{Filter, State, StoreHandle};
 use oncekey_testkit::Release;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{START, samples, written};

@@ -7,10 +7,12 @@
 use std::sync::Arc;
 
 use http::{HeaderMap, HeaderName, HeaderValue};
+use oncekey_core::RecordedResponse;
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::strip_reserved;
-use oncekey_core::{Event, RecordedResponse, State, claim_header};
-use oncekey_store::{ActionResult, ClaimRequest, Outcome, StoreError, StoreHandle, SystemClock};
+use oncekey_store::{
+    ActionResult, ClaimRequest, Event, Outcome, State, StoreError, StoreHandle, SystemClock, claim_header,
+};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};

@@ -8,9 +8,9 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{GuaranteeLevel, OperationId};
+use oncekey_core::OperationId;
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{ClaimRequest, StoreError, StoreHandle};
+use oncekey_store::{ClaimRequest, GuaranteeLevel, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};

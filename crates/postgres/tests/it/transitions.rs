@@ -1,7 +1,8 @@
 //! Checks the outcome statements against the core state machine.
 
-use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_store::{ClaimRequest, Outcome, StoreHandle, WriteResult};
+use oncekey_store::{
+    Cause, ClaimRequest, Event, Outcome, State, StoreHandle, TransitionError, WriteResult, transition,
+};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples};

@@ -172,8 +172,8 @@ async fn resolve(endpoint: &Endpoint, limit: Duration) -> Result<Vec<Address>, N
 
 #[cfg(test)]
 mod tests {
-    use oncekey_core::Timestamp;
     use oncekey_store::ManualClock;
+    use oncekey_store::Timestamp;
 
     use super::*;
 

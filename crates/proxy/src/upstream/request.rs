@@ -4,9 +4,9 @@ use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HeaderValue, TE, TRANSFER
 use http::{Extensions, HeaderName, Method, Request, Version};
 use http_body::Body;
 use hyper::upgrade::OnUpgrade;
-use oncekey_core::policy::OnUnknown;
 use oncekey_tower::Attempt;
 use oncekey_tower::RequestBody;
+use oncekey_tower::policy::OnUnknown;
 
 use super::options::KeyHeader;
 use crate::client_info::{ClientAddress, TlsInfo};

@@ -2,7 +2,8 @@
 
 use std::vec::IntoIter;
 
-use oncekey_core::{OperationId, Timestamp};
+use oncekey_core::OperationId;
+use oncekey_store::Timestamp;
 use redis::Value as Raw;
 
 use crate::error::Error;

@@ -7,7 +7,8 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use oncekey_core::{OperationId, Timestamp};
+use oncekey_core::OperationId;
+use oncekey_store::Timestamp;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinSet, yield_now};
 

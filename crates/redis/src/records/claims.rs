@@ -3,9 +3,8 @@
 //! `scripts/claim.lua` inserts a new record or returns the existing one, which decides almost every
 //! claim in one call. Replacing a record takes a second call.
 
-use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{ClaimRequest, ClaimResult, StoreError};
+use oncekey_store::{ClaimRequest, ClaimResult, StoreError, Timestamp};
 
 use crate::connection::RedisClient;
 use crate::connection::value::Value;

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Event, OperationId, State, Token};
+use oncekey_core::OperationId;
 use oncekey_store::change::{self, OutcomeChange};
-use oncekey_store::{Outcome, WriteResult};
+use oncekey_store::{Event, Outcome, State, Token, WriteResult};
 
 use crate::connection::RedisClient;
 use crate::connection::value::Value;

@@ -4,8 +4,8 @@
 //! A sweep reads all running claims, whose number depends on the load and not on the size of the store.
 
 use futures_util::future::{join_all, try_join_all};
-use oncekey_core::{OperationId, State, Timestamp};
-use oncekey_store::{SweepStats, change};
+use oncekey_core::OperationId;
+use oncekey_store::{State, SweepStats, Timestamp, change};
 
 use crate::audit_log;
 use crate::connection::RedisClient;

@@ -6,8 +6,8 @@
 //!
 //! A "full" server is one that has reached `maxmemory`.
 
-use oncekey_core::{Record, RecordedResponse, Timestamp};
-use oncekey_store::{AuditEntry, Expected, FullRecord, Update};
+use oncekey_core::RecordedResponse;
+use oncekey_store::{AuditEntry, Expected, FullRecord, Record, Timestamp, Update};
 
 use crate::audit_log;
 use crate::connection::value::Value;

@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
-use oncekey_core::record::{Lifetimes, Origin, Times};
-use oncekey_core::{Cause, OperationId, OwnerId, Record, RecordedResponse, State, Timestamp, Token};
-use oncekey_store::stored;
+use oncekey_core::{OperationId, RecordedResponse};
+use oncekey_store::record::{Lifetimes, Origin, Times};
+use oncekey_store::{Cause, OwnerId, Record, State, Timestamp, Token, stored};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
+use oncekey_core::{Fingerprint, Recipe, RecordedResponse};
 use oncekey_redis::RedisStore;
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, StoreHandle};
+use oncekey_store::{ActionResult, AdminAction, Event, Outcome, Resolution, StoreHandle};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{granted, insert_completed, samples, written};
 

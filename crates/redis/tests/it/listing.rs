@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures_util::TryStreamExt as _;
 use futures_util::future::join_all;
-use oncekey_core::{OperationId, State};
+use oncekey_core::OperationId;
 use oncekey_redis::keys;
-use oncekey_store::{Filter, StoreError, StoreHandle};
+use oncekey_store::{Filter, State, StoreError, StoreHandle};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, VALKEY_CLUSTER_URL, key_prefix};
 use oncekey_testkit::store::{granted, insert_completed, samples};
 use oncekey_testkit::{RedisCluster, RedisRelease};

@@ -5,8 +5,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::record::Lifetimes;
 use oncekey_redis::{MigrationReport, RedisStore, migrate};
+use oncekey_store::record::Lifetimes;
 use oncekey_store::{ActionResult, ClaimRequest, Clock as _, ManualClock, StoreError, SystemClock, WriteResult};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{Actions as _, LEASE, START, existing_record, granted, samples, written};

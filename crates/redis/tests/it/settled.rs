@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::record::Lifetimes;
+use oncekey_store::record::Lifetimes;
 use oncekey_store::{ClaimRequest, Clock as _, ManualClock, Outcome, StoreHandle, SystemClock};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{Actions as _, START, granted, insert_completed, samples, written};

@@ -15,8 +15,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync
 use std::thread::{self, JoinHandle};
 
 use batch::BatchRunner;
-use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::{Clock, StoreError};
+use oncekey_core::OperationId;
+use oncekey_store::{Clock, StoreError, Timestamp};
 use operation::{Job, PendingJob};
 use rusqlite::Connection;
 use tokio::sync::oneshot;

@@ -1,8 +1,7 @@
 //! Inserts a claim or returns the existing record.
 
-use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{ClaimRequest, ClaimResult};
+use oncekey_store::{ClaimRequest, ClaimResult, Timestamp};
 use rusqlite::Connection;
 
 use crate::error::Error;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Event, OperationId, Timestamp, Token};
+use oncekey_core::OperationId;
 use oncekey_store::change::{self, OutcomeChange};
-use oncekey_store::{Outcome, WriteResult};
+use oncekey_store::{Event, Outcome, Timestamp, Token, WriteResult};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::error::Error;

@@ -3,8 +3,8 @@
 //! A claim expires when its deadline passes or its node's lease runs out. The sweep runs on the
 //! writer thread, so each call does a limited amount of work to avoid delaying new claims.
 
-use oncekey_core::{Namespace, Timestamp};
-use oncekey_store::SweepStats;
+use oncekey_core::Namespace;
+use oncekey_store::{SweepStats, Timestamp};
 use rusqlite::{Connection, params};
 
 use crate::audit_log;

@@ -1,7 +1,7 @@
 //! Changes records with a compare-and-set, together with their audit entries.
 
-use oncekey_core::{Namespace, Timestamp};
-use oncekey_store::{Expected, FullRecord, Update};
+use oncekey_core::Namespace;
+use oncekey_store::{Expected, FullRecord, Timestamp, Update};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::connection::erase;

@@ -122,7 +122,7 @@ async fn failed_audit_write_rolls_back_change() {
     }
     for id in &ids {
         let found = store.get(*id).await.expect("read").expect("record exists");
-        assert_eq!(found.record.state, oncekey_core::State::Unknown);
+        assert_eq!(found.record.state, oncekey_store::State::Unknown);
     }
     database.raw().execute_batch("ALTER TABLE set_aside RENAME TO audit").expect("renamed");
     let result = store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");

@@ -1,8 +1,7 @@
 //! Persistence across restarts, and limits on file growth.
 
 use futures_util::FutureExt;
-use oncekey_core::State;
-use oncekey_store::{Filter, MAX_AUDIT_ENTRIES, StoreHandle, SweepStats};
+use oncekey_store::{Filter, MAX_AUDIT_ENTRIES, State, StoreHandle, SweepStats};
 use oncekey_testkit::store::{LEASE, START, existing_record, granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock, new_store};
@@ -63,7 +62,7 @@ async fn checkpoints_limit_wal_size() {
         let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         let body = samples::with_body(vec![n; 200_000].into());
-        let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
+        let outcome = oncekey_store::Outcome { event: oncekey_store::Event::Complete, response: Some(body) };
         written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     }
     let size = std::fs::metadata(database.wal_path()).expect("the log exists").len();

@@ -155,6 +155,6 @@ async fn tmpfs_is_best_effort() {
     migrate(&options).expect("create database");
     let store = StoreHandle::from(SqliteStore::open(options, clock()).expect("open database"));
     let guarantee = store.guarantee().await.expect("read guarantee");
-    assert_eq!(guarantee.level, oncekey_core::GuaranteeLevel::BestEffort);
+    assert_eq!(guarantee.level, oncekey_store::GuaranteeLevel::BestEffort);
     assert!(guarantee.limits[0].contains("tmpfs"), "{guarantee:?}");
 }

@@ -9,13 +9,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, OperationId, RecordedResponse, State, Token};
+use oncekey_core::{Fingerprint, OperationId, RecordedResponse};
 
 use super::envelope::{AssociatedData, DecryptError};
 use super::keys::Keys;
+use crate::claim::{ClaimRequest, RecordSnapshot};
 use crate::error::StoreError;
 use crate::handle::{Cipher, StoreHandle};
-use crate::record::{ClaimRequest, RecordSnapshot};
+use crate::{State, Token};
 
 /// The size of the length that precedes the head in the plaintext of a response.
 const LENGTH_PREFIX_LEN: usize = size_of::<u64>();

@@ -1,14 +1,15 @@
-//! Runs the store conformance suite against the memory store.
+//! Tests the states of a record, and runs the store conformance suite against the memory store.
 
+mod effective_state;
 #[cfg(feature = "encryption")]
 mod encryption;
+mod transition;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, GuaranteeLevel};
-use oncekey_store::{MemoryStore, Outcome};
+use oncekey_store::{Event, GuaranteeLevel, MemoryStore, Outcome};
 use oncekey_testkit::store::{Fixture, samples, suite};
 
 fn memory() -> Fixture {

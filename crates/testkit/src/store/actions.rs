@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OperationId, OwnerId};
-use oncekey_store::{ActionResult, AdminAction, Resolution, Store, StoreError, StoreHandle};
+use oncekey_core::OperationId;
+use oncekey_store::{ActionResult, AdminAction, OwnerId, Resolution, Store, StoreError, StoreHandle};
 
 use crate::store::samples;
 

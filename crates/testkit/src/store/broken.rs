@@ -8,10 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{OperationId, OwnerId, RecordedResponse, Timestamp, Token};
+use oncekey_core::{OperationId, RecordedResponse};
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome,
-    Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
+    OwnerId, Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Timestamp, Token, Update, WriteResult,
 };
 
 use crate::store::samples;

@@ -1,7 +1,6 @@
 //! Helpers that unwrap the expected variant of a store result.
 
-use oncekey_core::Timestamp;
-use oncekey_store::{ClaimResult, RecordSnapshot, StoreError, WriteResult};
+use oncekey_store::{ClaimResult, RecordSnapshot, StoreError, Timestamp, WriteResult};
 
 /// Returns the attempt number. Panics unless the result is `Granted`.
 #[track_caller]

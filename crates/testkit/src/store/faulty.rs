@@ -9,10 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OperationId, OwnerId, Timestamp, Token};
+use oncekey_core::OperationId;
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome,
-    Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
+    OwnerId, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Timestamp, Token, Update,
+    WriteResult,
 };
 use parking_lot::Mutex;
 

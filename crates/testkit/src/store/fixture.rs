@@ -4,8 +4,8 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Identity, Namespace, OperationId, OwnerId, Timestamp};
-use oncekey_store::{ClaimRequest, Clock, ManualClock, Outcome, RecordSnapshot, StoreHandle};
+use oncekey_core::{Identity, Namespace, OperationId};
+use oncekey_store::{ClaimRequest, Clock, ManualClock, Outcome, OwnerId, RecordSnapshot, StoreHandle, Timestamp};
 
 use crate::store::{granted, samples, written};
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
-use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{
-    Cause, Event, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, RecordedResponse, Scope, Token,
+use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
+use oncekey_store::record::{Lifetimes, Origin};
+use oncekey_store::{
+    AdminAction, AdminCommand, Cause, ClaimRequest, Event, ExpectedRecord, Operator, Outcome, OwnerId, Token,
 };
-use oncekey_store::{AdminAction, AdminCommand, ClaimRequest, ExpectedRecord, Operator, Outcome};
 
 /// The lifetimes used by [`claim`]. `run` is a ten-minute upstream timeout plus a 30-second lease.
 pub const LIFETIMES: Lifetimes = Lifetimes {

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::Response;
-use oncekey_core::policy::{Policy, ResponseClass, Timing};
-use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse};
-use oncekey_store::{FOREVER, RecordSnapshot};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::{Fingerprint, Identity, Recipe, RecordedResponse};
+use oncekey_store::record::Origin;
+use oncekey_store::{Cause, FOREVER, RecordSnapshot};
 
 use super::attempt::{Attempt, NotExecuted};
 use super::reply::Reply;
@@ -15,6 +15,7 @@ use super::settings::MAX_TIMEOUT;
 use super::timers::Timers;
 use crate::body::ResponseBody;
 use crate::body::stream::ResponseStream;
+use crate::policy::{Policy, Timing};
 
 /// A request for an operation, to be executed at most once.
 pub struct Call {

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use metrics::gauge;
-use oncekey_core::State;
-use oncekey_store::StoreHandle;
+use oncekey_store::{State, StoreHandle};
 use tokio::time::{sleep, timeout};
 
 use super::flight::Flights;

@@ -8,8 +8,8 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{Event, OperationId, Record, State, Timestamp, Token, transition};
-use oncekey_store::{Outcome, StoreError, StoreHandle};
+use oncekey_core::OperationId;
+use oncekey_store::{Event, Outcome, Record, State, StoreError, StoreHandle, Timestamp, Token, transition};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Gauge, gauge};
-use oncekey_core::{OwnerId, Timestamp};
-use oncekey_store::{Clock, StoreError, StoreHandle};
+use oncekey_store::{Clock, OwnerId, StoreError, StoreHandle, Timestamp};
 use parking_lot::Mutex;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 

@@ -6,8 +6,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Cause, Event, OwnerId, Record, State};
-use oncekey_store::{Filter, Outcome, StoreError, StoreHandle};
+use oncekey_store::{Cause, Event, Filter, Outcome, OwnerId, Record, State, StoreError, StoreHandle};
 use tokio::time::sleep;
 
 use super::flight::Flights;

@@ -1,6 +1,6 @@
 //! Random tokens and owner IDs.
 
-use oncekey_core::Token;
+use oncekey_store::Token;
 
 pub(super) fn token() -> Token {
     Token::from_bytes(bits())

@@ -11,9 +11,9 @@
 use std::sync::Arc;
 
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::redirect::{MAX_REDIRECTS, moves_request};
-use oncekey_core::{EffectiveState, OperationId, Record, RecordedResponse, State, Timestamp, effective_state};
-use oncekey_store::{RecordSnapshot, StoreError};
+use oncekey_core::{OperationId, RecordedResponse};
+use oncekey_store::redirect::{MAX_REDIRECTS, moves_request};
+use oncekey_store::{EffectiveState, Record, RecordSnapshot, State, StoreError, Timestamp, effective_state};
 use tokio::time::timeout;
 
 use super::Engine;

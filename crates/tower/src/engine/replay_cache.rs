@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use oncekey_core::redirect::moves_request;
 use oncekey_core::{Fingerprint, OperationId, RecordedResponse};
 use oncekey_store::RecordSnapshot;
+use oncekey_store::redirect::moves_request;
 use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;

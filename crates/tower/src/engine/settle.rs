@@ -5,12 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::{Policy, ResponseClass};
-use oncekey_core::{Cause, Event, Fingerprint, RecordedResponse, State, Token};
-use oncekey_store::{Outcome, RecordSnapshot};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::{Fingerprint, RecordedResponse};
+use oncekey_store::{Cause, Event, Outcome, RecordSnapshot, State, Token};
 
 use super::call::{Classified, Failure};
 use super::reply::{Replies, Reply};
+use crate::policy::Policy;
 
 /// The facts about a granted claim that affect how its attempt ends.
 #[derive(Clone, Copy)]
@@ -185,8 +186,8 @@ fn replay(response: &Arc<RecordedResponse>, retryable: bool) -> Reply {
 
 #[cfg(test)]
 mod tests {
+    use crate::policy::OnUnknown;
     use http::{HeaderMap, StatusCode};
-    use oncekey_core::policy::OnUnknown;
     use oncekey_core::response::RecordedBody;
     use oncekey_testkit::store::samples;
 
@@ -216,9 +217,11 @@ mod tests {
 
     fn attempt(status: u16, given: &[Given]) -> (Policy, Granted, Settlement) {
         let is_takeover = given.contains(&Given::Takeover);
-        let mut policy = Policy::default();
-        policy.transactional = given.contains(&Given::Transactional);
-        policy.on_unknown = if is_takeover { OnUnknown::Retry } else { OnUnknown::Hold };
+        let policy = Policy {
+            transactional: given.contains(&Given::Transactional),
+            on_unknown: if is_takeover { OnUnknown::Retry } else { OnUnknown::Hold },
+            ..Policy::default()
+        };
         let claim = Granted {
             token: Token::from_bytes([1; 16]),
             number: if given.contains(&Given::LastAttempt) { policy.max_attempts } else { 1 + u32::from(is_takeover) },

@@ -5,8 +5,9 @@
 //!
 //! Each span reports its result in `oncekey.outcome`.
 
+use oncekey_core::OperationId;
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, OperationId};
+use oncekey_store::{Cause, Event};
 use tracing::Span;
 use tracing::field::Empty;
 

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::Timestamp;
+use oncekey_store::Timestamp;
 use parking_lot::Mutex;
 
 /// How far the store's clock may jump ahead, compared with this node's monotonic clock, before the node stops treating

@@ -3,8 +3,9 @@
 mod store;
 mod world;
 
-use oncekey_core::State;
-use oncekey_core::policy::{OnUnknown, Policy};
+use oncekey_store::State;
+
+use crate::policy::{OnUnknown, Policy};
 
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 
@@ -63,9 +64,7 @@ impl Action {
 
 impl Route {
     fn at_most_once(on_unknown: OnUnknown) -> Self {
-        let mut policy = Policy::default();
-        policy.on_unknown = on_unknown;
-        policy.max_attempts = 2;
+        let policy = Policy { on_unknown, max_attempts: 2, ..Policy::default() };
         Self { policy, faults: 2, flaw: None }
     }
 

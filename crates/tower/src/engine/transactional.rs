@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Cause, Event, Fingerprint, OperationId, RecordedResponse, State, Token};
-use oncekey_store::RecordSnapshot;
+use oncekey_core::{Fingerprint, OperationId, RecordedResponse};
+use oncekey_store::{Cause, Event, RecordSnapshot, State, Token};
 use tokio::time::{sleep, timeout};
 
 use super::backoff;

@@ -10,8 +10,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Event, OperationId, Timestamp, Token};
-use oncekey_store::{ClaimRequest, ClaimResult, Outcome, RecordSnapshot, StoreError, StoreHandle, WriteResult};
+use oncekey_core::OperationId;
+use oncekey_store::{
+    ClaimRequest, ClaimResult, Event, Outcome, RecordSnapshot, StoreError, StoreHandle, Timestamp, Token, WriteResult,
+};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::TaskTracker;

@@ -9,9 +9,9 @@ use http::header::{CONTENT_TYPE, LOCATION};
 use http::uri::{Authority, Scheme};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::{Body, RequestParts};
-use oncekey_core::redirect::{Address, Hop, Location, is_closer};
-use oncekey_core::{Fingerprint, Recipe, Record, Scope};
-use oncekey_store::RecordSnapshot;
+use oncekey_core::{Fingerprint, Recipe, Scope};
+use oncekey_store::redirect::{Address, Hop, Location, is_closer};
+use oncekey_store::{Record, RecordSnapshot};
 
 use crate::request::uri::{hosts, original_uri};
 use crate::request::{BufferedRequest, request_parts};

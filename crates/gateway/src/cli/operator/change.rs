@@ -1,7 +1,7 @@
 //! Commands that change records: `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_core::{OperationId, State};
-use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
+use oncekey_core::OperationId;
+use oncekey_store::{ActionResult, Operator, State, StoreError, StoreHandle};
 
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;

@@ -1,7 +1,6 @@
 //! Store maintenance commands: `oncekey sweep` and `oncekey stats`.
 
-use oncekey_core::GuaranteeLevel;
-use oncekey_store::{Operator, StoreHandle};
+use oncekey_store::{GuaranteeLevel, Operator, StoreHandle};
 
 use crate::admin::session::Session;
 use crate::admin::view::StatsView;

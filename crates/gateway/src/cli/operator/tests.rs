@@ -7,8 +7,8 @@ mod queries;
 
 use std::sync::Arc;
 
-use oncekey_core::{OperationId, State};
-use oncekey_store::{MemoryStore, Outcome};
+use oncekey_core::OperationId;
+use oncekey_store::{MemoryStore, Outcome, State};
 use oncekey_testkit::store::{FaultyStore, Fixture};
 use serde_json::Value;
 

@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-use oncekey_core::policy::OnUnknown;
 use oncekey_tower::Route;
+use oncekey_tower::policy::OnUnknown;
 
 use super::{load_error, load_file, load_with, warnings};
 use crate::config::{Environment, Purpose, Sources, UpstreamUrl, address, load};
@@ -284,7 +284,7 @@ fn route_inherits_and_overrides_defaults() {
         // The text form of the fingerprint settings: a format version, then sorted and escaped lists.
         .fingerprint("v3 headers=x-a,x-b ignore=/a%20b,/b".parse().unwrap());
     assert_eq!(format!("{:?}", route_config.route), format!("{expected:?}"));
-    assert_eq!(route_config.min_guarantee, Some(oncekey_core::GuaranteeLevel::AtMostOnce));
+    assert_eq!(route_config.min_guarantee, Some(oncekey_store::GuaranteeLevel::AtMostOnce));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http::Method;
-use oncekey_core::{Event, State};
+use oncekey_store::{Event, State};
 use oncekey_testkit::store::{Fault, Op};
 use serde_json::{Value, json};
 

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
+use oncekey_core::OperationId;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Event, OperationId, State};
-use oncekey_store::{ClaimRequest, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, WriteResult};
+use oncekey_store::{
+    ClaimRequest, ClaimResult, Event, ExpectedRecord, Outcome, RecordSnapshot, State, Store, WriteResult,
+};
 use serde_json::json;
 
 use crate::admin::fixture::{Fixture, LEASE, claim, fixture, response};
@@ -61,7 +63,7 @@ async fn resolving_as_failed_allows_reclaim() {
     let record = snapshot(&fixture, id).await.record;
     assert_eq!(record.state, State::Failed);
     let replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
-    let reclaim = ClaimRequest { token: oncekey_core::Token::from_bytes([9; 16]), replaces, ..claim("acc-1", "k-1") };
+    let reclaim = ClaimRequest { token: oncekey_store::Token::from_bytes([9; 16]), replaces, ..claim("acc-1", "k-1") };
     assert!(matches!(fixture.store.claim(reclaim).await.unwrap(), ClaimResult::Granted { attempt: 2, .. }));
 }
 

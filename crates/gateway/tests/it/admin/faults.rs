@@ -10,8 +10,7 @@ use axum::body::Body;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use http::{Method, Request};
-use oncekey_core::State;
-use oncekey_store::Store;
+use oncekey_store::{State, Store};
 use oncekey_testkit::store::{Fault, Gate, Op};
 use tokio::time::timeout;
 

@@ -11,14 +11,15 @@ use bytes::Bytes;
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
 use metrics_exporter_prometheus::PrometheusBuilder;
-use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{
-    Cause, Event, Fingerprint, GuaranteeLevel, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token,
-};
+use oncekey_core::{Fingerprint, OperationId, Recipe, RecordedResponse};
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 use oncekey_gateway::admin::{Access, AdminOptions, Endpoint, KnownSources, Monitor, NodeHandle, Readiness, router};
-use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
+use oncekey_store::record::{Lifetimes, Origin};
+use oncekey_store::{
+    Cause, ClaimRequest, ClaimResult, Event, GuaranteeLevel, ManualClock, MemoryStore, Outcome, OwnerId, State, Store,
+    SystemClock, Timestamp, Token,
+};
 use oncekey_testkit::store::FaultyStore;
 use oncekey_testkit::store::samples::identity;
 use parking_lot::Mutex;

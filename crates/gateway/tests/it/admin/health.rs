@@ -1,8 +1,8 @@
 //! Health, readiness, metrics and the paths that are not served.
 
 use http::Method;
-use oncekey_core::GuaranteeLevel;
 use oncekey_gateway::admin::{Readiness, publish_build, publish_guarantee};
+use oncekey_store::GuaranteeLevel;
 
 use crate::admin::fixture::fixture;
 

@@ -57,7 +57,7 @@ async fn shows_resolution_before_second_attempt() {
     fixture.clock.advance(Duration::from_secs(5));
     let record = fixture.store.get(id).await.unwrap().unwrap().record;
     let replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
-    let token = oncekey_core::Token::from_bytes([9; 16]);
+    let token = oncekey_store::Token::from_bytes([9; 16]);
     fixture.store.claim(ClaimRequest { token, replaces, ..claim("acc-1", "k-1") }).await.unwrap();
     let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "resolved", "attempted"]);

@@ -10,8 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Method;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Cause, Event};
-use oncekey_store::Store;
+use oncekey_store::{Cause, Event, Store};
 use serde_json::{Value, json};
 
 use crate::admin::fixture::{Fixture, LEASE, fixture, response};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 use std::time::Duration;
 
-use oncekey_core::GuaranteeLevel::{self, AtMostOnce, ExactlyOnce};
+use oncekey_store::GuaranteeLevel::{self, AtMostOnce, ExactlyOnce};
 
 use super::Topology;
 use super::history::{Event, History, Log, Seen};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
-use oncekey_core::GuaranteeLevel;
+use oncekey_store::GuaranteeLevel;
 use oncekey_testkit::{Client, TestRequest};
 use tokio::time::sleep;
 

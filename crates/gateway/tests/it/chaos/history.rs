@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::GuaranteeLevel;
+use oncekey_store::GuaranteeLevel;
 use oncekey_testkit::TestResponse;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;

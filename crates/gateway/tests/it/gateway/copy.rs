@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
-use oncekey_core::{Cause, Event, Identity, OperationId, State};
+use oncekey_core::{Identity, OperationId};
 use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, ClaimRequest, FullRecord, Outcome, Resolution, StoreError,
-    StoreHandle, SweepStats,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Cause, ClaimRequest, Event, FullRecord, Outcome, Resolution,
+    State, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use http::HeaderMap;
-use oncekey_core::{Cause, OperationId, RecordedResponse, State};
+use oncekey_core::{OperationId, RecordedResponse};
 use oncekey_store::encryption::PlaintextPolicy;
-use oncekey_store::{ActionResult, Filter, Resolution, StoreHandle};
+use oncekey_store::{ActionResult, Cause, Filter, Resolution, State, StoreHandle};
 use oncekey_testkit::store::{Actions as _, samples};
 use tokio_postgres::error::SqlState;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use oncekey_core::{State, sql};
+use oncekey_core::sql;
 use oncekey_postgres::migrate;
-use oncekey_store::{ActionResult, Filter};
+use oncekey_store::{ActionResult, Filter, State};
 use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::samples;
 use tokio_postgres::error::SqlState;

@@ -3,8 +3,8 @@
 //! A batch is one SQLite transaction that many store calls share.
 
 use foldhash::HashSet;
-use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::{Clock, StoreError};
+use oncekey_core::OperationId;
+use oncekey_store::{Clock, StoreError, Timestamp};
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use oncekey_core::{OperationId, Timestamp};
-use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, StoreError, WriteResult};
+use oncekey_core::OperationId;
+use oncekey_store::{ClaimRequest, ClaimResult, ManualClock, StoreError, Timestamp, WriteResult};
 use oncekey_testkit::store::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization, TransactionOperation};
@@ -153,7 +153,7 @@ fn assert_failure_is_isolated(
 
 fn outcome(claim: &ClaimRequest, body: usize) -> (Box<dyn Job>, Reply<WriteResult>) {
     let response = Some(samples::with_body(vec![1; body].into()));
-    let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response };
+    let outcome = oncekey_store::Outcome { event: oncekey_store::Event::Complete, response };
     let (id, token) = (claim.identity.id(), claim.token);
     job(Some(id), move |connection, now| outcomes::finish(connection, id, token, &outcome, now))
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, StoreHandle};
+use oncekey_core::{Fingerprint, Recipe, RecordedResponse};
+use oncekey_store::{ActionResult, AdminAction, Event, Outcome, Resolution, StoreHandle};
 use oncekey_testkit::store::{Actions as _, granted, samples, written};
 
 use crate::encryption::fixture::{OLD_KEY, TestDatabase, clock, encrypted};

@@ -6,9 +6,8 @@
 //! whose first byte is the format version. `responses.head` holds a version, the status, and `sealed`
 //! for an encrypted body or `stored` for a plaintext one.
 
-use oncekey_core::{Event, State};
 use oncekey_store::encryption::PlaintextPolicy;
-use oncekey_store::{ExpectedRecord, Filter, Outcome, RecordSnapshot, StoreError, StoreHandle};
+use oncekey_store::{Event, ExpectedRecord, Filter, Outcome, RecordSnapshot, State, StoreError, StoreHandle};
 use oncekey_testkit::store::{existing_record, granted, insert_completed, samples, written};
 
 use crate::encryption::fixture::{NEW_KEY, OLD_KEY, TestDatabase, clock, encrypted, keys};

@@ -5,10 +5,10 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{Event, OperationId, State};
+use oncekey_core::OperationId;
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, ClaimRequest, Expected,
-    ExpectedRecord, Filter, MAX_ADMIN_BATCH, Outcome, Resolution, StoreError, Update,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, ClaimRequest, Event, Expected,
+    ExpectedRecord, Filter, MAX_ADMIN_BATCH, Outcome, Resolution, State, StoreError, Update,
 };
 
 use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use oncekey_core::{OperationId, State};
+use oncekey_core::OperationId;
 use oncekey_store::{
     AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditSubject,
-    Cursor, Filter, Resolution, SweepStats,
+    Cursor, Filter, Resolution, State, SweepStats,
 };
 
 use crate::store::{Fixture, LEASE, samples};

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_core::record::Times;
-use oncekey_core::{Identity, Key, Namespace, Record, Scope, State};
-use oncekey_store::{ClaimRequest, ClaimResult};
+use oncekey_core::{Identity, Key, Namespace, Scope};
+use oncekey_store::record::Times;
+use oncekey_store::{ClaimRequest, ClaimResult, Record, State};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 

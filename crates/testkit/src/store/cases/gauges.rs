@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{GuaranteeLevel, State};
+use oncekey_store::{GuaranteeLevel, State};
 
 use crate::store::{Actions as _, Fixture, samples};
 
@@ -51,7 +51,7 @@ pub async fn stats_report_size(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
     let before = fixture.store.count().await.expect("stats").bytes;
     let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
-    let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
+    let outcome = oncekey_store::Outcome { event: oncekey_store::Event::Complete, response: Some(body) };
     fixture.finish(&claim, outcome).await;
     let after = fixture.store.count().await.expect("stats").bytes;
     assert!(after >= before + 1024 * 1024, "{before} then {after}");

@@ -8,8 +8,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{EffectiveState, effective_state};
-use oncekey_store::RecordSnapshot;
+use oncekey_store::{EffectiveState, RecordSnapshot, effective_state};
 
 use crate::store::{Actions as _, Fixture, LEASE, existing_record, granted, samples};
 

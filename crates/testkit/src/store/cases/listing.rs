@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::State;
-use oncekey_store::{ClaimRequest, ExpectedRecord, Filter, Resolution};
+use oncekey_store::{ClaimRequest, ExpectedRecord, Filter, Resolution, State};
 
 use crate::store::{Actions as _, Fixture, LEASE, granted, samples};
 

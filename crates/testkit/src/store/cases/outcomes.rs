@@ -3,8 +3,10 @@
 //! `written` and `fenced` assert that a write was accepted or rejected, and return the expiry time and the
 //! current record, respectively.
 
-use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_store::{ActionResult, ClaimRequest, ExpectedRecord, Outcome, Resolution, StoreError};
+use oncekey_store::{
+    ActionResult, Cause, ClaimRequest, Event, ExpectedRecord, Outcome, Resolution, State, StoreError, TransitionError,
+    transition,
+};
 
 use crate::store::{Actions as _, Fixture, fenced, granted, samples, written};
 

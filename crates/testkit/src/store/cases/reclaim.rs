@@ -2,8 +2,7 @@
 //!
 //! Such a claim names the token and state that it observed, in an `ExpectedRecord`.
 
-use oncekey_core::State;
-use oncekey_store::ExpectedRecord;
+use oncekey_store::{ExpectedRecord, State};
 
 use crate::store::{Fixture, LEASE, existing_record, fenced, granted, samples};
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Event, RecordedResponse, TraceContext};
-use oncekey_store::Outcome;
+use oncekey_core::{RecordedResponse, TraceContext};
+use oncekey_store::{Event, Outcome};
 
 use crate::store::{Fixture, existing_record, samples};
 

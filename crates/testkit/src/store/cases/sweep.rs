@@ -7,8 +7,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{EffectiveState, State, effective_state};
-use oncekey_store::{ClaimResult, ExpectedRecord, SweepStats};
+use oncekey_store::{ClaimResult, EffectiveState, ExpectedRecord, State, SweepStats, effective_state};
 use tokio::task::JoinSet;
 
 use crate::store::{Fixture, LEASE, granted, samples};

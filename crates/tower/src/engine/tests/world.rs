@@ -5,8 +5,7 @@
 use std::time::Duration;
 
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, OwnerId, State, transition};
-use oncekey_store::{ClaimRequest, ExpectedRecord, RecordSnapshot};
+use oncekey_store::{Cause, ClaimRequest, Event, ExpectedRecord, OwnerId, RecordSnapshot, State, transition};
 
 use super::store::{Hashed, REQUEST, Response, Row, Store, token};
 use super::{Flaw, Route};

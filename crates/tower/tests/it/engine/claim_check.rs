@@ -5,15 +5,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_core::{EffectiveState, State};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store::transfer::Transfer as _;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
-use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_store::{ActionResult, Clock, EffectiveState, Resolution, State, Store};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, samples};
 use oncekey_testkit::with;
+use oncekey_tower::policy::{OnUnknown, Policy};
 
 use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, settings, setup, spawn};
 use crate::engine::upstream::{Behavior, TestHandler, Upstream};

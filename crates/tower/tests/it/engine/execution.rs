@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
-use oncekey_core::policy::{Policy, Timing};
+use oncekey_store::EffectiveState;
 use oncekey_testkit::store::Op;
 use oncekey_testkit::with;
+use oncekey_tower::policy::{Policy, Timing};
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
 use crate::engine::upstream::{Behavior, TestHandler};
@@ -31,7 +31,7 @@ async fn timed_out_execution_is_marked_unknown() {
     let started = tokio::time::Instant::now();
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(started.elapsed(), Duration::from_mins(10));
-    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, oncekey_core::State::Unknown);
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, oncekey_store::State::Unknown);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
+use oncekey_store::EffectiveState;
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use oncekey_testkit::with;
 use oncekey_tower::internal::Settings;

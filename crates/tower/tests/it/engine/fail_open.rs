@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
+use oncekey_store::EffectiveState;
 use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
 use oncekey_testkit::with;
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! Waiters and retries of `failed` records.
 
-use oncekey_core::EffectiveState;
+use oncekey_store::EffectiveState;
 
 use crate::engine::fixture::{
     Fixture, count, join, join_all, long_wait_policy, run_until_idle, send, setup, spawn, start_gated,

@@ -6,13 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
-use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
-use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
+use oncekey_store::{EffectiveState, ManualClock, MemoryStore, RecordSnapshot, Store};
 use oncekey_testkit::store::{FaultyStore, Gate, START, advance_time, samples};
 use oncekey_testkit::with;
 use oncekey_tower::internal::{Call, CallResult, Engine, Failure, Reply, Settings};
+use oncekey_tower::policy::{Policy, Timing};
 use tokio::task::JoinHandle;
 
 use crate::engine::upstream::{Behavior, Upstream};
@@ -73,7 +72,7 @@ impl Fixture {
     /// Returns the effective state of the record for `key`.
     pub(crate) async fn state(&self, key: &str) -> EffectiveState {
         self.snapshot(key).await.map_or(EffectiveState::Absent, |snapshot| {
-            oncekey_core::effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, true)
+            oncekey_store::effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, true)
         })
     }
 }

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use oncekey_core::EffectiveState;
-use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_store::{ClaimRequest, Store};
+use oncekey_store::{ClaimRequest, EffectiveState, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted};
 use oncekey_testkit::with;
+use oncekey_tower::policy::{OnUnknown, Policy};
 
 use crate::engine::fixture::{Fixture, long_wait_policy, send, settings, setup, spawn, start_gated};
 use crate::engine::upstream::Behavior;

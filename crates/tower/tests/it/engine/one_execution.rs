@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use oncekey_core::policy::Policy;
 use oncekey_store::Store;
 use oncekey_testkit::store::{BrokenStore, Defect};
 use oncekey_testkit::with;
+use oncekey_tower::policy::Policy;
 
 use crate::engine::fixture::{
     Fixture, count, join, join_all, long_wait_policy, run_until_idle, settings, setup, spawn, start_gated,

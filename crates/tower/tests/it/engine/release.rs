@@ -1,9 +1,9 @@
 //! Responses that free the key, and earlier attempts that prevent that.
 
-use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_core::{Cause, EffectiveState, State};
+use oncekey_store::{Cause, EffectiveState, State};
 use oncekey_testkit::store::{Fault, Op};
 use oncekey_testkit::with;
+use oncekey_tower::policy::{OnUnknown, Policy};
 
 use crate::engine::fixture::{join, run_until_idle, send, setup, spawn, start_gated};
 use crate::engine::upstream::{Behavior, Upstream};

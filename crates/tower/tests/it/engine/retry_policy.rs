@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics_util::debugging::{DebugValue, DebuggingRecorder};
-use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
-use oncekey_core::{EffectiveState, State};
-use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_core::policy::ResponseClass;
+use oncekey_store::{ActionResult, Clock, EffectiveState, Resolution, State, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, advance_time};
 use oncekey_testkit::with;
 use oncekey_tower::internal::Call;
+use oncekey_tower::policy::{OnUnknown, Policy, Timing};
 
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{EffectiveState, State};
+use oncekey_store::{EffectiveState, State};
 use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
 use oncekey_testkit::with;
 

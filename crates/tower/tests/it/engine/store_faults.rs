@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::StatusCode;
-use oncekey_core::{Cause, EffectiveState, Event, Fingerprint, RecordedResponse};
-use oncekey_store::{Outcome, Store as _};
+use oncekey_core::{Fingerprint, RecordedResponse};
+use oncekey_store::{Cause, EffectiveState, Event, Outcome, Store as _};
 use oncekey_testkit::store::{Fault, Op, granted, samples, written};
 use tokio::time::Instant;
 

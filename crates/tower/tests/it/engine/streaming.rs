@@ -1,6 +1,6 @@
 //! Streamed responses.
 
-use oncekey_core::EffectiveState;
+use oncekey_store::EffectiveState;
 use oncekey_testkit::store::{Gate, Op};
 
 use crate::engine::fixture::{join, run_until_idle, send, setup, spawn};

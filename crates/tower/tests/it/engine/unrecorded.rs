@@ -6,8 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{EffectiveState, State};
-use oncekey_store::{Clock, Resolution, Store};
+use oncekey_store::{Clock, EffectiveState, Resolution, State, Store};
 use oncekey_testkit::store::{Actions as _, BrokenStore, Defect, Fault, Op, advance_time, samples};
 use oncekey_testkit::with;
 use oncekey_tower::internal::Settings;

@@ -10,15 +10,17 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use http::Response;
-use oncekey_core::policy::{Policy, ResponseClass, Timing};
-use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Recipe};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::{Fingerprint, Recipe};
+use oncekey_store::Cause;
+use oncekey_store::record::Origin;
 use oncekey_testkit::store::{Gate, samples};
 use oncekey_testkit::with;
 use oncekey_tower::ResponseBody;
 use oncekey_tower::internal::{
     Attempt, AttemptResponse, Call, Classified, Failure, Handler, NotExecuted, ResponseStream,
 };
+use oncekey_tower::policy::{Policy, Timing};
 use parking_lot::Mutex;
 
 /// The behavior of one execution.

@@ -5,10 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::policy::{Policy, Timing};
 use oncekey_testkit::store::{Gate, Op, advance_time, samples};
 use oncekey_testkit::with;
 use oncekey_tower::internal::Call;
+use oncekey_tower::policy::{Policy, Timing};
 use tokio::time::Instant;
 
 use crate::engine::fixture::{

@@ -166,7 +166,7 @@ async fn response_without_memory_is_delivered_unstored() {
         let stuck = harness.head(order("stuck")).await;
         let response = harness.send(order("k")).await;
         assert_eq!((response.status().as_u16(), response.body().len()), (201, 90 * KIB));
-        assert_eq!(harness.state("k").await, Some(oncekey_core::State::Completed));
+        assert_eq!(harness.state("k").await, Some(oncekey_store::State::Completed));
         assert_eq!(problem(&harness.send(order("k")).await), Some("response-not-stored"));
         drop(stuck);
     }

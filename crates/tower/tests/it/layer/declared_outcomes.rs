@@ -6,8 +6,8 @@
 use bytes::Bytes;
 use http::{Response, StatusCode};
 use http_body_util::BodyExt;
-use oncekey_core::State;
-use oncekey_core::policy::{OnUnknown, Policy};
+use oncekey_store::State;
+use oncekey_tower::policy::{OnUnknown, Policy};
 
 use crate::layer::bodies::{TestBody, from_chunks, full};
 use crate::layer::harness::*;

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use oncekey_core::State;
-use oncekey_store::{MemoryStore, Store};
+use oncekey_store::{MemoryStore, State, Store};
 use oncekey_tower::Attempt;
 use oncekey_tower::{Oncekey, Route};
 use tokio::net::TcpListener;

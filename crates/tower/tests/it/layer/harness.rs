@@ -11,12 +11,12 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use http_body_util::BodyExt;
 use metrics_util::debugging::{DebugValue, DebuggingRecorder, Snapshotter};
-use oncekey_core::policy::Policy;
-use oncekey_core::{Identity, Key, Namespace, OperationId, Scope, State};
-use oncekey_store::{ManualClock, MemoryStore, Store};
+use oncekey_core::{Identity, Key, Namespace, OperationId, Scope};
+use oncekey_store::{ManualClock, MemoryStore, State, Store};
 use oncekey_testkit::store::{FaultyStore, START};
 use oncekey_tower::internal::Routes;
 use oncekey_tower::internal::{Engine, Settings};
+use oncekey_tower::policy::Policy;
 use oncekey_tower::{
     BodyError, ForwardAuth, Idempotency, IdempotencyLayer, Oncekey, OncekeyBuilder, RequestBody, ResponseBody, Route,
     ScopeExtractor,

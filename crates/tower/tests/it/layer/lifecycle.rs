@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use http::Method;
-use oncekey_core::State;
-use oncekey_core::policy::Policy;
-use oncekey_store::{MemoryStore, StoreHandle};
+use oncekey_store::{MemoryStore, State, StoreHandle};
 use oncekey_testkit::wait_until;
 use oncekey_tower::internal::Routes;
+use oncekey_tower::policy::Policy;
 use oncekey_tower::{BuildError, Idempotency, Oncekey, Route, RouteError, ScopeExtractor};
 use tower::{Layer, ServiceExt};
 

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use http::{Request, Response};
+use oncekey_core::ScopeSource;
 use oncekey_core::problem::Profile;
-use oncekey_core::{ScopeSource, State};
+use oncekey_store::State;
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use tokio::time::Instant;

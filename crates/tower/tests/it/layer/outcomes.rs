@@ -1,10 +1,11 @@
 //! How the result of an execution affects its record and retries.
 
 use http::Response;
-use oncekey_core::State;
-use oncekey_core::policy::{OnUnknown, StatusSet};
+use oncekey_core::policy::StatusSet;
+use oncekey_store::State;
 use oncekey_testkit::docs::{Retry, retry_cases};
 use oncekey_tower::NotExecuted;
+use oncekey_tower::policy::OnUnknown;
 
 use crate::layer::bodies::{channel_body, from_chunks, full};
 use crate::layer::harness::*;
@@ -106,7 +107,7 @@ async fn upstream_timeout_leaves_outcome_unknown() {
             std::mem::forget(sender);
             Ok(Response::new(body))
         });
-        let limits = |policy: &mut oncekey_core::policy::Policy| {
+        let limits = |policy: &mut oncekey_tower::policy::Policy| {
             policy.timing.upstream_timeout = MINUTE;
             policy.timing.response_timeout = Some(2 * MINUTE);
         };

@@ -215,7 +215,7 @@ async fn in_progress_response() {
 #[tokio::test(start_paused = true)]
 async fn retry_after_rounds_up_and_is_never_zero() {
     for (millis, seconds) in [(0, "1"), (300, "1"), (1000, "1"), (1001, "2"), (90_000, "90")] {
-        let policy = |policy: &mut oncekey_core::policy::Policy| {
+        let policy = |policy: &mut oncekey_tower::policy::Policy| {
             policy.timing.retry_after = std::time::Duration::from_millis(millis);
         };
         let harness = Setup::with_policy(policy).start(Upstream::counting()).await;

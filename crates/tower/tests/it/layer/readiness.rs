@@ -5,8 +5,7 @@ use std::task::{Context, Poll, Waker};
 
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
-use oncekey_core::State;
-use oncekey_store::{ActionResult, Store};
+use oncekey_store::{ActionResult, State, Store};
 use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::advance_time;
 use oncekey_tower::{BodyError, Idempotency, RequestBody};

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
-use oncekey_core::policy::Timing;
 use oncekey_store::{AdminAction, Filter, Store as _};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, samples};
 use oncekey_tower::Route;
+use oncekey_tower::policy::Timing;
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{HeaderMap, Response};
 use http_body::Body;
-use oncekey_core::policy::Policy;
+use oncekey_tower::policy::Policy;
 
 use crate::layer::bodies::{all_bytes, chunked, full};
 use crate::layer::harness::*;

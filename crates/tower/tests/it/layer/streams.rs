@@ -7,10 +7,10 @@ use futures_util::FutureExt;
 use http::Response;
 use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
-use oncekey_core::State;
-use oncekey_core::policy::OnUnknown;
+use oncekey_store::State;
 use oncekey_testkit::store::{Op, advance_time};
 use oncekey_tower::ResponseBody;
+use oncekey_tower::policy::OnUnknown;
 
 use crate::layer::bodies::{channel_body, full};
 use crate::layer::harness::*;

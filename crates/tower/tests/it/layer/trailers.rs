@@ -6,7 +6,7 @@ use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, Version};
 use http_body::Body;
 use http_body_util::{BodyExt, Collected};
-use oncekey_core::State;
+use oncekey_store::State;
 use proptest::prelude::*;
 
 use crate::layer::bodies::{TestBody, full, with_trailer_map, with_trailers};
@@ -118,7 +118,7 @@ async fn trailers_count_toward_max_response_size() {
     // The body (4 bytes), the trailer's name (1) and a value of 95 bytes just fit the limit of 100.
     for (value, stored) in [(95, true), (96, false)] {
         let response = move || Response::new(with_trailer_map("body", header_map(&[("x", &"v".repeat(value))])));
-        let limit = |policy: &mut oncekey_core::policy::Policy| policy.recording.max_response_size = 100;
+        let limit = |policy: &mut oncekey_tower::policy::Policy| policy.recording.max_response_size = 100;
         let harness = Setup::with_policy(limit).start(Upstream::respond_with(response)).await;
         let (_, first) = send_and_collect(&harness, order("k")).await;
         assert_eq!(first.trailers().unwrap()["x"].len(), value, "the first client receives the full trailer");

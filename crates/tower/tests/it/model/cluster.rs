@@ -11,16 +11,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey_core::policy::{OnUnknown, Policy, Timing};
-use oncekey_core::record::Origin;
 use oncekey_core::{Namespace, OperationId, Recipe};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
+use oncekey_store::record::Origin;
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Clock as _, Filter, ManualClock, RecordSnapshot, Resolution, StoreHandle,
 };
 use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
 use oncekey_testkit::with;
 use oncekey_tower::internal::{Call, CallResult, Engine, Handler as _, Settings};
+use oncekey_tower::policy::{OnUnknown, Policy, Timing};
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey_core::{EffectiveState, OwnerId, RecordedResponse, Timestamp, Token, effective_state};
-use oncekey_store::RecordSnapshot;
+use oncekey_core::RecordedResponse;
+use oncekey_store::{EffectiveState, OwnerId, RecordSnapshot, Timestamp, Token, effective_state};
 use oncekey_testkit::store::samples;
 use oncekey_tower::internal::Reply;
 

@@ -11,13 +11,11 @@ use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use http::{Response, StatusCode};
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{
-    Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token, claim_header,
-};
+use oncekey_core::{Fingerprint, OperationId, Recipe, RecordedResponse};
 use oncekey_store::{
-    AuditFilter, AuditPage, ClaimRequest, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee,
-    ManualClock, Outcome, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Update,
-    WriteResult,
+    AuditFilter, AuditPage, Cause, ClaimRequest, ClaimResult, Clock as _, Counting, Cursor, Event, Filter, Gauges,
+    Guarantee, ManualClock, Outcome, OwnerId, Page, RecordSnapshot, State, Store, StoreError, StoreHandle, StoreInfo,
+    SweepStats, Timestamp, Token, Update, WriteResult, claim_header,
 };
 use oncekey_tower::ResponseBody;
 use oncekey_tower::internal::{Attempt, AttemptResponse, Classified, Failure, Handler, NotExecuted};

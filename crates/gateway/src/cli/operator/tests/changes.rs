@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use oncekey_core::{OperationId, State};
-use oncekey_store::Resolution;
+use oncekey_core::OperationId;
+use oncekey_store::{Resolution, State};
 use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;

@@ -86,7 +86,7 @@ async fn body_is_opt_in_and_escaped() {
 async fn binary_and_missing_responses_are_labeled() {
     let fixture = fixture();
     let response = Some(samples::with_body(Bytes::from_static(b"\xff\x00")));
-    let binary = Outcome { event: oncekey_core::Event::Complete, response };
+    let binary = Outcome { event: oncekey_store::Event::Complete, response };
     let cases = [(binary, "\n(base64) /wA=\n"), (samples::unknown(), "\nNo response is recorded.\n")];
     for (number, (outcome, expected)) in cases.into_iter().enumerate() {
         let id = insert_record(&fixture, "acc-1", &format!("k-{number}"), outcome).await;

@@ -10,9 +10,11 @@ use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use sha2::{Digest, Sha256};
 
-use crate::policy::RecordingPolicy;
-use crate::response::retain;
-use crate::{OperationId, Token};
+use oncekey_core::OperationId;
+use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::response::retain;
+
+use crate::Token;
 
 /// The name of the header.
 pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");

@@ -4,9 +4,10 @@
 use std::time::Duration;
 
 use http::StatusCode;
+use oncekey_core::policy::ResponseClass;
+use oncekey_store::{GuaranteeLevel, Record, State, Timestamp};
 
-use super::{Policy, ResponseClass};
-use crate::{GuaranteeLevel, Record, State, Timestamp};
+use super::Policy;
 
 /// How a route handles unknown outcomes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

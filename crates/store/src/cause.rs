@@ -8,7 +8,7 @@ use std::fmt;
 /// request data, so it is never encrypted.
 ///
 /// ```
-/// # use oncekey_core::Cause;
+/// # use oncekey_store::Cause;
 /// assert_eq!(Cause::Status(502).to_string(), "upstream status 502");
 /// assert_eq!(Cause::from_stored("upstream status 502"), Cause::Status(502));
 /// ```

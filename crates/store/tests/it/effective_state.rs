@@ -1,17 +1,13 @@
-//! Effective record states and response classification.
+//! Effective record states.
 //!
 //! The effective state is the stored state adjusted for expiry and for the death of the claim's owner.
 //! Times are in microseconds since the claim. The store's clock is untrusted after it has jumped ahead.
 
 use std::time::Duration;
 
-use http::StatusCode;
-use oncekey_core::policy::{RecordingPolicy, ResponseClass, StatusSet, Timing};
-use oncekey_core::record::{Lifetimes, Origin, Times};
-use oncekey_core::{
-    Cause, EffectiveState, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, Record, Scope, State, Timestamp,
-    Token, effective_state,
-};
+use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope};
+use oncekey_store::record::{Lifetimes, Origin, Times};
+use oncekey_store::{Cause, EffectiveState, OwnerId, Record, State, Timestamp, Token, effective_state};
 use proptest::prelude::*;
 
 /// When the claim expires, even if its owner is alive.
@@ -20,13 +16,13 @@ const UNKNOWN_TTL: u64 = 500;
 /// When a record that was left in `processing` expires: `DEADLINE` + `UNKNOWN_TTL`.
 const ABANDONED_EXPIRY: i64 = 1_500;
 
-pub(crate) fn record(state: State, expires: Option<i64>) -> Record {
+fn record(state: State, expires: Option<i64>) -> Record {
     let at = Timestamp::from_micros;
     Record {
         identity: Identity::new(
             Namespace::default(),
-            Scope::new("header:X-Account-Id", "acc-1").unwrap(),
-            Key::from_decoded("abc").unwrap(),
+            Scope::new("header:X-Account-Id", "acc-1").expect("valid scope"),
+            Key::from_decoded("abc").expect("valid key"),
         ),
         state,
         token: Token::from_bytes([1; 16]),
@@ -163,50 +159,10 @@ fn expiry_does_not_overflow() {
 }
 
 #[test]
-fn deadline_is_upstream_timeout_plus_lease() {
-    let lifetimes = Timing::default().lifetimes(Duration::from_secs(30));
-    assert_eq!(lifetimes.run, Duration::from_secs(630));
-    assert_eq!(lifetimes.ttl, Duration::from_hours(48));
-    assert_eq!(lifetimes.unknown_ttl, Duration::from_hours(720));
-}
-
-#[test]
-fn classifies_responses_by_status() {
-    let classify = |code: u16, has_retry_after| {
-        RecordingPolicy::default().classify(StatusCode::from_u16(code).unwrap(), has_retry_after)
-    };
-    for has_retry_after in [true, false] {
-        for code in [200, 201, 204, 302, 304, 400, 404, 409, 422, 500, 501] {
-            assert_eq!(classify(code, has_retry_after), ResponseClass::Completed, "{code}");
-        }
-        for code in [401, 403] {
-            assert_eq!(classify(code, has_retry_after), ResponseClass::Released, "{code}");
-        }
-        for code in [425, 429] {
-            assert_eq!(classify(code, has_retry_after), ResponseClass::Failed, "{code}");
-        }
-        for code in [408, 502, 504] {
-            assert_eq!(classify(code, has_retry_after), ResponseClass::Unknown, "{code}");
-        }
+fn causes_round_trip() {
+    use Cause::*;
+    for cause in [Timeout, ConnectionLost, Status(503), Reported, OwnerLost, Shutdown, HandlerFailed, NotCommitted] {
+        assert_eq!(Cause::from_stored(&cause.to_string()), cause);
     }
-    assert_eq!(classify(503, true), ResponseClass::Failed);
-    assert_eq!(classify(503, false), ResponseClass::Unknown);
-}
-
-#[test]
-fn retry_after_only_affects_unlisted_503() {
-    // Returns the class of a 503 with `Retry-After`, and then without it.
-    let classes = |recording: &RecordingPolicy| {
-        [true, false].map(|has_retry_after| recording.classify(StatusCode::SERVICE_UNAVAILABLE, has_retry_after))
-    };
-    let mut all = StatusSet::default();
-    all.insert_class(5);
-    let empty = StatusSet::default();
-    let recording = |retry: &StatusSet, unknown: &StatusSet| {
-        with!(RecordingPolicy::default(), retry_status = retry.clone(), unknown_status = unknown.clone())
-    };
-    assert_eq!(classes(&recording(&all, &empty)), [ResponseClass::Failed; 2]);
-    assert_eq!(classes(&recording(&empty, &all)), [ResponseClass::Unknown; 2]);
-    assert_eq!(classes(&recording(&all, &all)), [ResponseClass::Unknown; 2], "unknown takes precedence");
-    assert_eq!(classes(&recording(&empty, &empty)), [ResponseClass::Failed, ResponseClass::Unknown]);
+    assert_eq!(Cause::from_stored("from a later version"), Unspecified);
 }

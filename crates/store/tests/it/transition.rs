@@ -6,7 +6,7 @@
 use Event::{Claim, Complete, ExpireClaim, Fail, ResolveCompleted, ResolveFailed};
 use State::{Completed, Failed, Processing, Unknown};
 use TransitionError::{AlreadyWritten, Fenced, InvalidState};
-use oncekey_core::{Cause, Event, State, TransitionError, transition};
+use oncekey_store::{Cause, Event, State, TransitionError, transition};
 
 const MARK_UNKNOWN: Event = Event::MarkUnknown(Cause::Timeout);
 const EVENTS: [Event; 7] = [Claim, Complete, Fail, MARK_UNKNOWN, ExpireClaim, ResolveCompleted, ResolveFailed];

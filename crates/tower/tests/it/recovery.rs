@@ -1,4 +1,4 @@
-//! Recovery from unknown outcomes, guarantee limits, and the `Oncekey-Outcome` header.
+//! Recovery from unknown outcomes, and guarantee limits.
 //!
 //! A route's `on_unknown` policy decides what a retry does: `Hold` leaves the record to an operator,
 //! and `Retry` executes again. A guarantee limit is a setting
@@ -7,20 +7,21 @@
 
 use std::time::Duration;
 
-use http::{HeaderMap, StatusCode};
-use oncekey_core::policy::{
-    InvalidOutcomeHeader, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
-};
-use oncekey_core::{Cause, GuaranteeLevel, Record, State, Timestamp};
-
-use crate::effective_state::record;
+use oncekey_store::change::{ClaimChange, on_claim};
+use oncekey_store::{GuaranteeLevel, Record, State, Timestamp};
+use oncekey_testkit::store::samples;
+use oncekey_testkit::with;
+use oncekey_tower::policy::{OnUnknown, Policy, RecordingPolicy, RecoveryAction, StatusSet, Timing};
 
 fn policy_with(on_unknown: OnUnknown) -> Policy {
     with!(Policy::default(), on_unknown = on_unknown, max_attempts = 3)
 }
 
 fn record_with(attempts: u32, state: State) -> Record {
-    Record { attempts, ..record(state, None) }
+    let ClaimChange::Put(record) = on_claim(None, &samples::claim_for("k"), Timestamp::from_micros(0)) else {
+        panic!("a free key can be claimed");
+    };
+    Record { state, attempts, ..*record }
 }
 
 /// Returns the recovery action when the store's clock is trusted.
@@ -81,40 +82,6 @@ fn reexecution_policies_limit_guarantee() {
 }
 
 #[test]
-fn status_list_takes_precedence_over_a_payment_challenge() {
-    let headers = HeaderMap::from_iter([(http::header::WWW_AUTHENTICATE, "Payment".parse().unwrap())]);
-    let listed = with!(RecordingPolicy::default(), retry_status = StatusSet::new(&[402]));
-    assert!(RecordingPolicy::default().is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
-    assert!(!listed.is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
-}
-
-#[test]
-fn outcome_header_must_be_trusted_and_valid() {
-    let declared = |trust_outcome, lines: &[&str]| {
-        let mut headers = HeaderMap::new();
-        for line in lines {
-            headers.append("oncekey-outcome", line.parse().unwrap());
-        }
-        with!(RecordingPolicy::default(), trust_outcome = trust_outcome).declared_class(&headers)
-    };
-    let cases = [
-        ("completed", ResponseClass::Completed),
-        ("failed", ResponseClass::Failed),
-        ("released", ResponseClass::Released),
-        ("unknown", ResponseClass::Unknown),
-    ];
-    for (value, expected) in cases {
-        assert_eq!(declared(true, &[value]), Ok(Some(expected)));
-        assert_eq!(declared(false, &[value]), Ok(None));
-    }
-    assert_eq!(declared(true, &[]), Ok(None));
-    for lines in [&["done"][..], &["Completed"], &[""], &["completed", "failed"], &["completed, failed"]] {
-        assert_eq!(declared(true, lines), Err(InvalidOutcomeHeader), "{lines:?}");
-        assert_eq!(declared(false, lines), Ok(None), "{lines:?}");
-    }
-}
-
-#[test]
 fn executing_again_after_success_or_gateway_error_limits_guarantee() {
     let lowest_level = |release: &[u16], retry: &[u16], unknown: &[u16]| {
         let [release_status, retry_status, unknown_status] = [release, retry, unknown].map(StatusSet::new);
@@ -134,21 +101,9 @@ fn executing_again_after_success_or_gateway_error_limits_guarantee() {
 }
 
 #[test]
-fn retry_hints_are_classified() {
-    use ResponseClass::{Completed, Failed, Unknown};
-    let classify = |status, hint| RecordingPolicy::default().classify(StatusCode::from_u16(status).unwrap(), hint);
-    assert_eq!([classify(529, true), classify(529, false), classify(500, true)], [Failed, Completed, Completed]);
-    assert_eq!(
-        [520, 521, 522, 523, 524].map(|status| classify(status, false)),
-        [Unknown, Failed, Unknown, Failed, Unknown]
-    );
-}
-
-#[test]
-fn causes_round_trip() {
-    use Cause::*;
-    for cause in [Timeout, ConnectionLost, Status(503), Reported, OwnerLost, Shutdown, HandlerFailed, NotCommitted] {
-        assert_eq!(Cause::from_stored(&cause.to_string()), cause);
-    }
-    assert_eq!(Cause::from_stored("from a later version"), Unspecified);
+fn deadline_is_upstream_timeout_plus_lease() {
+    let lifetimes = Timing::default().lifetimes(Duration::from_secs(30));
+    assert_eq!(lifetimes.run, Duration::from_secs(630));
+    assert_eq!(lifetimes.ttl, Duration::from_hours(48));
+    assert_eq!(lifetimes.unknown_ttl, Duration::from_hours(720));
 }
