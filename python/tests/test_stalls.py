@@ -12,7 +12,7 @@ import httpx
 import pytest
 from examples import holding
 from harness import Database, Server, in_background, unique, uvicorn, wait_until
-from test_guides import GUIDES, samples
+from test_guides import DOCS, samples
 
 with_control = pytest.mark.parametrize("mode", ["plain", "transactional"])
 in_every_mode = pytest.mark.parametrize("mode", ["plain", "transactional", "resumable", "at_most_once"])
@@ -129,7 +129,7 @@ def test_burst_is_served_if_authentication_follows_the_guide(mode: str, advice: 
     if advice == "def":
         path, count, environment = "/orders/by-session", 25, {}
     else:
-        (get_db,) = samples(GUIDES / "python-troubleshooting.md", "A FastAPI worker freezes")
+        (get_db,) = samples(DOCS / "python/troubleshooting.md", "A FastAPI worker freezes")
         path, count, environment = "/orders/by-session-on-the-loop", 80, {"GET_DB": get_db}
     with Shop(mode, **environment) as shop:
         with shop.database.gate():

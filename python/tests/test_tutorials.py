@@ -52,7 +52,7 @@ def test_tutorial_works_as_printed(framework: str, tmp_path: Path) -> None:
     database = Database.create(install=False)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-    page = (PACKAGE.parent / f"docs/tutorials/{framework}.md").read_text()
+    page = (PACKAGE.parent / f"docs/python/{framework}-tutorial.md").read_text()
     values = {"8000": str(port), "5432": database.address.partition(":")[2], "tutorial:": "postgres:"}
     values |= {'"USER": "tutorial': '"USER": "postgres', 'tutorial"': f'{database.name}"'}
     script, commands = to_script(re.sub("|".join(values), lambda match: values[match[0]], page))

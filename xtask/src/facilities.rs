@@ -21,7 +21,7 @@ pub(crate) const LINUX: Facility =
 
 pub(crate) const PRIVATE_MOUNTS: Facility = Facility {
     reason: "this user cannot mount a file system in a private namespace (see \"Tests that are not run\" in \
-             docs/testing.md)",
+             docs/internals/testing.md)",
     steps: &[],
     tests: &[
         "faults::postgres::full_disk::full_disk_rejects_claims_and_preserves_outcomes",

@@ -10,7 +10,7 @@ use crate::{Result, workspace};
 /// The results of one scenario.
 #[derive(Debug)]
 pub(crate) struct Report {
-    /// The name of the section in `docs/benchmarks.md`.
+    /// The name of the section in `docs/reference/benchmarks.md`.
     name: &'static str,
     markdown: String,
     /// Makes the run fail after the results are saved.

@@ -1,7 +1,7 @@
 //! The HTTP client for forward authentication. The layer decides when to call it and interprets the response.
 //!
 //! With forward authentication, the gateway sends a request's credentials to the service at `auth.url`
-//! before it executes or replays anything. See `docs/guides/scopes.md`.
+//! before it executes or replays anything. See `docs/gateway/scopes.md`.
 
 use std::sync::Arc;
 use std::time::Duration;

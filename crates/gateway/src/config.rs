@@ -10,7 +10,7 @@
 //! # Adding a setting
 //!
 //! Add a field to `settings.rs`, a line with its description to `defaults.toml`, and a table row with its
-//! name to `docs/configuration.md`. Its environment variable, error messages and `check-config` output are
+//! name to `docs/reference/configuration.md`. Its environment variable, error messages and `check-config` output are
 //! generated. A top-level setting requires a restart unless `reload.rs` lists it. Then fill in the row and
 //! update the JSON Schema with `UPDATE_SCHEMA=1 cargo xtask test schema_and_reference_are_current`.
 

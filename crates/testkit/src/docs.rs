@@ -17,11 +17,12 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Whether the sample is in the README or a guide, as opposed to a reference page or a design note.
+    /// Whether the sample is in the README or a guide, as opposed to a tutorial, a reference page or a design note.
     #[must_use]
     pub fn is_in_guide(&self) -> bool {
-        let guides = ["README", "docs/install", "docs/concepts", "docs/guides", "docs/library", "docs/operations"];
-        guides.iter().any(|prefix| self.page.starts_with(prefix))
+        let others = ["README.md", "how-it-works.md", "protocol.md", "internals/", "reference/", "sql/"];
+        let is_other = |page: &str| page.ends_with("tutorial.md") || others.iter().any(|other| page.starts_with(other));
+        !self.page.strip_prefix("docs/").is_some_and(is_other)
     }
 }
 

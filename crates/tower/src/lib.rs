@@ -164,5 +164,5 @@ pub mod sqlite;
 
 /// Compiles the examples in the layer's guide.
 #[cfg(all(doctest, feature = "axum", feature = "postgres"))]
-#[doc = include_str!("../../../docs/library/layer.md")]
+#[doc = include_str!("../../../docs/rust/layer.md")]
 mod guide {}

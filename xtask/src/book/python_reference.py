@@ -16,8 +16,8 @@ HEADER = """\
 
 # Python API
 
-Everything that the Python package exports. To get started, read the guide for [FastAPI](../guides/fastapi.md) or
-[Django](../guides/django.md) instead."""
+Everything that the Python package exports. To get started, read the guide for [FastAPI](../python/fastapi.md) or
+[Django](../python/django.md) instead."""
 
 
 def docstring(item: griffe.Object) -> str:

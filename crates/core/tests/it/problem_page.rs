@@ -1,4 +1,4 @@
-//! Checks that `docs/problems.md` matches the code.
+//! Checks that `docs/reference/problems.md` matches the code.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
 use serde_json::Value;
 
 fn page() -> String {
-    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/problems.md")).unwrap()
+    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/problems.md")).unwrap()
 }
 
 #[test]
@@ -17,7 +17,7 @@ fn every_code_has_a_row_and_a_section() {
         let (name, retry) = (code.as_str(), code.retry().as_str());
         let statuses = Profile::ALL.map(|profile| code.status(profile).as_u16().to_string()).join(" | ");
         let row = format!("| [`{name}`](#{name}) | {statuses} | `{retry}` |");
-        assert!(page.contains(&row), "docs/problems.md must contain:\n{row}");
+        assert!(page.contains(&row), "docs/reference/problems.md must contain:\n{row}");
     }
     let sections: BTreeSet<_> = page.lines().filter_map(|line| line.strip_prefix("## ")).collect();
     assert_eq!(sections, Code::ALL.iter().map(|code| code.as_str()).collect());

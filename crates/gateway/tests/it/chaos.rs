@@ -1,4 +1,4 @@
-//! Random, overlapping faults on whole deployments, in the style of Jepsen. See "Chaos" in `docs/testing.md`.
+//! Random, overlapping faults on whole deployments, in the style of Jepsen. See "Chaos" in `docs/internals/testing.md`.
 //!
 //! A run consists of rounds. In each, [`clients`] place orders while every [store](stores), [node](nodes) and
 //! network link suffers its own series of faults. Then the faults end, the nodes must recover, and the

@@ -1,6 +1,6 @@
 //! Applications that record their response in their own transaction, with and without a gateway.
 //!
-//! See `docs/guides/exactly-once.md` and `docs/reference/sql.md`.
+//! See `docs/gateway/exactly-once.md` and `docs/sql/interface.md`.
 
 pub(crate) mod application;
 mod crash_table;

@@ -1,4 +1,4 @@
-//! An exhaustive model check of the guarantees, for one key and two nodes. See `docs/testing.md`.
+//! An exhaustive model check of the guarantees, for one key and two nodes. See `docs/internals/testing.md`.
 
 mod store;
 mod world;

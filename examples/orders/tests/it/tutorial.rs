@@ -22,7 +22,7 @@ const INSERTED: &str = "DO $$ BEGIN ASSERT EXISTS (SELECT FROM pg_stat_activity 
     WHERE datname = current_database() AND state = 'idle in transaction' AND query ^@ 'INSERT INTO orders'); END $$";
 
 fn samples(language: &str) -> Vec<String> {
-    let samples = docs::samples().into_iter().filter(|sample| sample.page == "docs/tutorials/axum.md");
+    let samples = docs::samples().into_iter().filter(|sample| sample.page == "docs/rust/axum-tutorial.md");
     samples.filter(|sample| sample.language == language).map(|sample| sample.code).collect()
 }
 

@@ -51,7 +51,7 @@ for card in sys.argv[2:]:
         print("error", error.status_code)"#;
 
 fn client_from_guide(heading: &str, language: &str) -> String {
-    let mut samples = docs::samples().into_iter().filter(|sample| sample.page.ends_with("guides/clients.md"));
+    let mut samples = docs::samples().into_iter().filter(|sample| sample.page.ends_with("clients/write-a-client.md"));
     samples.find(|sample| sample.heading == heading && sample.language == language).unwrap().code
 }
 

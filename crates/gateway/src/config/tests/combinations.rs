@@ -2,7 +2,7 @@
 //!
 //! The helpers load their text as the file `oncekey.toml`. A diagnostic reads
 //! `SOURCE: SETTING: MESSAGE`, where the source is `oncekey.toml:LINE:COLUMN`, or `default` for a
-//! built-in value. `docs/configuration.md` describes the settings and their defaults.
+//! built-in value. `docs/reference/configuration.md` describes the settings and their defaults.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Generates `docs/oncekey.schema.json` and the tables of `docs/configuration.md`, and compares the
+//! Generates `docs/oncekey.schema.json` and the tables of `docs/reference/configuration.md`, and compares the
 //! schema with the parser.
 //!
 //! Names, defaults and descriptions come from `defaults.toml`. Types, keywords and ranges come from the
@@ -20,7 +20,7 @@ use crate::config::values::MAX_LIST_ITEMS;
 use crate::config::values::quantities::{duration_in, size};
 
 const SCHEMA: &str = "docs/oncekey.schema.json";
-const REFERENCE: &str = "docs/configuration.md";
+const REFERENCE: &str = "docs/reference/configuration.md";
 
 static SYNTAX: LazyLock<Syntax> =
     LazyLock::new(|| toml::from_str(&read("crates/gateway/src/config/tests/schema.toml")).unwrap());

@@ -35,7 +35,7 @@ pub(super) struct Library {
 
 pub(super) const STRIPE_PYTHON: Library = Library {
     name: "stripe-python",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["pypi:stripe"],
     section: Some("Stripe SDKs"),
     runtime: Runtime::Python,
@@ -43,7 +43,7 @@ pub(super) const STRIPE_PYTHON: Library = Library {
 };
 pub(super) const STRIPE_NODE: Library = Library {
     name: "stripe-node",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["npm:stripe"],
     section: Some("Stripe SDKs"),
     runtime: Runtime::Node,
@@ -51,7 +51,7 @@ pub(super) const STRIPE_NODE: Library = Library {
 };
 pub(super) const YOOKASSA: Library = Library {
     name: "yookassa",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["pypi:yookassa"],
     section: Some("YooKassa SDK"),
     runtime: Runtime::Python,
@@ -59,7 +59,7 @@ pub(super) const YOOKASSA: Library = Library {
 };
 pub(super) const REQUESTS: Library = Library {
     name: "requests",
-    guide: "clients",
+    guide: "clients/write-a-client",
     packages: &["pypi:requests"],
     section: None,
     runtime: Runtime::Python,
@@ -67,7 +67,7 @@ pub(super) const REQUESTS: Library = Library {
 };
 pub(super) const FETCH: Library = Library {
     name: "fetch",
-    guide: "clients",
+    guide: "clients/write-a-client",
     packages: &["system:Chromium"],
     section: Some("Browsers and CORS"),
     runtime: Runtime::Browser,
@@ -75,7 +75,7 @@ pub(super) const FETCH: Library = Library {
 };
 pub(super) const URLLIB3: Library = Library {
     name: "urllib3",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["pypi:urllib3"],
     section: Some("Retry libraries"),
     runtime: Runtime::Python,
@@ -83,7 +83,7 @@ pub(super) const URLLIB3: Library = Library {
 };
 pub(super) const HTTPX_RETRIES: Library = Library {
     name: "httpx-retries",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["pypi:httpx-retries", "pypi:httpx"],
     section: Some("Retry libraries"),
     runtime: Runtime::Python,
@@ -91,7 +91,7 @@ pub(super) const HTTPX_RETRIES: Library = Library {
 };
 pub(super) const KY: Library = Library {
     name: "ky",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["npm:ky"],
     section: Some("Retry libraries"),
     runtime: Runtime::Node,
@@ -99,7 +99,7 @@ pub(super) const KY: Library = Library {
 };
 pub(super) const AXIOS_RETRY: Library = Library {
     name: "axios-retry",
-    guide: "retry-libraries",
+    guide: "clients/retry-libraries",
     packages: &["npm:axios-retry", "npm:axios"],
     section: Some("Retry libraries"),
     runtime: Runtime::Node,

@@ -2,9 +2,9 @@
 
 use oncekey_testkit::docs::read;
 
-/// Returns the first code block in `language` after a heading of `docs/guides/GUIDE.md`.
+/// Returns the first code block in `language` after a heading of `docs/GUIDE.md`.
 pub(super) fn example(guide: &str, heading: &str, language: &str) -> String {
-    crate::command::guide_block(&format!("guides/{guide}.md"), heading, language)
+    crate::command::guide_block(&format!("{guide}.md"), heading, language)
 }
 
 /// Returns the name and pinned version of a package, given as `REGISTRY:NAME`.

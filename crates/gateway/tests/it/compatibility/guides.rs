@@ -1,6 +1,6 @@
 //! Runs the configurations of the guides and checks what the guides say about them.
 //!
-//! `example(guide, heading, language)` returns a code block from `docs/guides`.
+//! `example(guide, heading, language)` returns a code block from the book.
 
 use oncekey_testkit::{TestRequest, free_address};
 use serde_json::json;
@@ -35,7 +35,7 @@ async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, si
 async fn webhooks_execute_until_one_delivery_succeeds() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
-    let routes = ["Stripe", "GitHub", "YooKassa"].map(|heading| example("webhooks", heading, "toml"));
+    let routes = ["Stripe", "GitHub", "YooKassa"].map(|heading| example("gateway/webhooks", heading, "toml"));
     let url = format!("http://{address}");
     let gateway = Gateway::start(&url, &routes.concat()).await;
     let peer = gateway.start_peer(&url, &format!("defaults.duplicate_wait = '0s'\n{}", routes.concat())).await;
@@ -80,7 +80,7 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
 async fn forged_handshake_does_not_suppress_a_webhook() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
-    let gateway = Gateway::start(&format!("http://{address}"), &example("webhooks", "Stripe", "toml")).await;
+    let gateway = Gateway::start(&format!("http://{address}"), &example("gateway/webhooks", "Stripe", "toml")).await;
     application.finish("slow-stripe");
 
     let handshake =
@@ -101,9 +101,10 @@ async fn graphql_mutations_execute_once_and_queries_pass_through() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
     let post = || TestRequest::post("/graphql").scope("acc-1");
-    for (settings, mutation) in [(String::new(), post().key("k")), (example("keys", "GraphQL", "toml"), post())] {
+    for (settings, mutation) in [(String::new(), post().key("k")), (example("gateway/keys", "GraphQL", "toml"), post())]
+    {
         let gateway = Gateway::start(&format!("http://{address}"), &settings).await;
-        let mutation = mutation.json(example("keys", "GraphQL", "json"));
+        let mutation = mutation.json(example("gateway/keys", "GraphQL", "json"));
         let first = gateway.send(&mutation).await.json();
         assert!(first["data"]["createOrder"]["id"].is_string(), "{first}");
         assert_eq!(gateway.send(&mutation).await.json(), first, "{settings}");
@@ -129,7 +130,7 @@ async fn status_lists_decide_what_a_retry_does() {
         ("Server errors", "500", 201, 409),
         ("Server errors", "502", 504, 409),
     ] {
-        gateway.reload(&example("status-codes", heading, "toml")).await;
+        gateway.reload(&example("gateway/status-codes", heading, "toml")).await;
         for (body, expected) in [("1", same_body_status), ("2", other_body_status)] {
             // The execution count makes each key unique.
             let key = upstream.total().to_string();
@@ -143,7 +144,8 @@ async fn status_lists_decide_what_a_retry_does() {
 #[tokio::test]
 async fn uploads_and_streams_over_the_default_limits_are_replayed() {
     const SIZE: usize = 1100 * 1024;
-    let routes = ["Uploads", "Streamed responses"].map(|heading| example("uploads-and-streaming", heading, "toml"));
+    let routes =
+        ["Uploads", "Streamed responses"].map(|heading| example("gateway/uploads-and-streaming", heading, "toml"));
     let (upstream, gateway) = setup(&routes.concat()).await;
     let stream = TestRequest::post("/completions").scope("acc-1").key("stream");
     let stream = stream.header("x-test-framing", "chunked").header("x-test-body-bytes", &SIZE.to_string());

@@ -59,7 +59,8 @@ impl Ingress {
     pub(super) async fn start(api: SocketAddr, script: &[Fate]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind");
         let url = format!("http://{}", listener.local_addr().expect("local address"));
-        let exposed = example("clients", "Browsers and CORS", "text").trim().parse().expect("header value");
+        let exposed =
+            example("clients/write-a-client", "Browsers and CORS", "text").trim().parse().expect("header value");
         let (requests, responses) = Default::default();
         let state = Arc::new(State { api, script: script.to_vec(), exposed, requests, responses });
         Self { url, _task: JoinSet::from_iter([accept(listener, Arc::clone(&state))]), state }

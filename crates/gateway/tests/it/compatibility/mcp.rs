@@ -25,7 +25,8 @@ async fn typescript_sdk_runs_each_tool_call_once() {
 async fn run_scenarios(program: &str) {
     let (application, address) = (Application::new(Framework::Mcp), free_address().expect("allocate port"));
     let (_server, client) = tokio::join!(application.start_replica(address), Driver::load(program));
-    let settings = format!("defaults.scope = ['authorization']\n{}", example("mcp", "Configure the route", "toml"));
+    let settings =
+        format!("defaults.scope = ['authorization']\n{}", example("gateway/mcp", "Configure the route", "toml"));
     let upstream = format!("http://{address}");
     let gateway = Gateway::start(&upstream, &settings).await;
     let impatient = gateway.start_peer(&upstream, &format!("defaults.duplicate_wait = '0s'\n{settings}")).await;

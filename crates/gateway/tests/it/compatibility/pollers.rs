@@ -12,7 +12,7 @@ const POLLER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/a
 
 #[tokio::test]
 async fn standard_poller_reports_the_result_of_the_payment() {
-    let routes = example("async-operations", "Slow requests and polling", "toml");
+    let routes = example("gateway/async-operations", "Slow requests and polling", "toml");
     // These defaults are those of the guide that sets up the gateway.
     let defaults = "[defaults]\nscope = ['authorization']\nin_progress_status = 503";
     let (upstream, gateway) = setup(&format!("{routes}{defaults}")).await;

@@ -41,7 +41,7 @@ impl Proxy {
     async fn start(software: Software, heading: Option<&str>, servers: [(&str, SocketAddr); 2]) -> Self {
         let (address, directory) = (free_address().expect("allocate port"), scratch_dir().expect("create directory"));
         let recipe = |own_heading, language| {
-            let recipe = example("proxies", heading.unwrap_or(own_heading), language);
+            let recipe = example("gateway/proxies", heading.unwrap_or(own_heading), language);
             servers.iter().fold(recipe, |recipe, (from, to)| recipe.replace(from, &to.to_string()))
         };
         let (tool, command_line, configuration) = match software {
@@ -122,7 +122,7 @@ async fn request_id_absorbs_the_retries_of_a_proxy_unless_it_is_propagated() {
     const HEADING: &str = "Absorb a proxy's own retries";
     let request = TestRequest::post("/orders").header("authorization", "ann").header("x-request-id", "from-caller");
     // The negative control has no route that reads the ID.
-    for (settings, executions) in [(example("proxies", HEADING, "toml"), 1), (String::new(), 2)] {
+    for (settings, executions) in [(example("gateway/proxies", HEADING, "toml"), 1), (String::new(), 2)] {
         let (upstream, first) = setup(&settings).await;
         let (second, link) =
             (first.start_peer(&upstream.url(), &settings).await, FaultProxy::start(first.address).await);
@@ -158,8 +158,8 @@ async fn poolers_reveal_the_standby_and_never_read_from_it() {
     let standby = primary.standby("standby").unwrap();
     // The standby never gets oncekey's tables, so any statement that runs there fails.
     standby.execute("postgres", "SELECT pg_wal_replay_pause()").await.unwrap();
-    let pgbouncer = Pooler::pgbouncer(&primary, &example("proxies", "PgBouncer", "ini")).unwrap();
-    let pgpool = Pooler::pgpool(&primary, &standby, &example("proxies", "Pgpool-II", "ini")).unwrap();
+    let pgbouncer = Pooler::pgbouncer(&primary, &example("gateway/proxies", "PgBouncer", "ini")).unwrap();
+    let pgpool = Pooler::pgpool(&primary, &standby, &example("gateway/proxies", "Pgpool-II", "ini")).unwrap();
     // Without the recipe, a new connection's check for a primary can pass by chance. Here it always does.
     let balancing = Pooler::pgpool(&primary, &standby, "primary_routing_query_pattern_list = 'SHOW.*'\n").unwrap();
     let upstream = CountingUpstream::start().await;

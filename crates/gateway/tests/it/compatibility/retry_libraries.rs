@@ -105,7 +105,7 @@ async fn each_library_gets_its_one_order_and_needs_503() {
 #[tokio::test]
 async fn axios_interceptor_must_keep_the_key() {
     const KEEPS: &str = r#"config.headers["Idempotency-Key"] ??= crypto.randomUUID()"#;
-    assert!(oncekey_testkit::docs::read("docs/guides/retry-libraries.md").contains(KEEPS));
+    assert!(oncekey_testkit::docs::read("docs/clients/retry-libraries.md").contains(KEEPS));
     let deployment = Deployment::start().await;
     for (statement, orders) in [(KEEPS.to_owned(), 1), (KEEPS.replace("??=", "="), 2)] {
         let interceptor = format!("api.interceptors.request.use((config) => {{ {statement}; return config; }});");

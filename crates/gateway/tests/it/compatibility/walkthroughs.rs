@@ -20,14 +20,14 @@ async fn postgres_setup_leads_to_exactly_once() {
          const insertOrder = async (client) => (await client.query('INSERT INTO orders DEFAULT VALUES RETURNING id')).rows[0];
          server.post('/orders', async (req, res) => {{ const client = await pool.connect(); {} }});",
         url("shop"),
-        example("exactly-once", "Call the function", "js")
+        example("gateway/exactly-once", "Call the function", "js")
     ))
     .await;
 
     // The first block creates the gateway's role. All others need the tables that the gateway creates.
     let mut blocks = docs::samples().into_iter().filter(|sample| sample.is_in_guide() && sample.language == "sql");
     server.execute("shop", &blocks.next().unwrap().code).await.unwrap();
-    let settings = example("protect-an-api", "Write the configuration", "toml");
+    let settings = example("gateway/protect-an-api", "Write the configuration", "toml");
     let mut gateway = Gateway::on_store(&url("oncekey"), &upstream, &settings).await;
     for block in blocks {
         let role = if block.page.ends_with("exactly-once.md") { "oncekey" } else { "postgres" };
@@ -39,7 +39,7 @@ async fn postgres_setup_leads_to_exactly_once() {
     let check = gateway.run_cli(&["check", "--config", gateway.config_file(), "--upstream", &upstream]);
     assert!(check.status.success(), "{}", stdout(&check));
 
-    gateway.reload(&example("exactly-once", "Configure the route", "toml")).await;
+    gateway.reload(&example("gateway/exactly-once", "Configure the route", "toml")).await;
     for is_replay in [false, true] {
         let response = gateway.send(&order("k")).await;
         assert_eq!((response.is_replay(), &response.body[..]), (is_replay, &br#"{"id":1}"#[..]));
@@ -70,7 +70,7 @@ async fn unknown_outcomes_are_resolved() {
 async fn request_file_verifies_a_gateway() {
     let (_upstream, gateway) = setup("").await;
     let file = gateway.file.with_file_name("order.http");
-    std::fs::write(&file, example("verify", "Verify an API", "http")).unwrap();
+    std::fs::write(&file, example("operations/verify", "Verify an API", "http")).unwrap();
     let url = format!("http://{}", gateway.address);
     let verify = move || run(&["verify", &url, "--json", "--request", file.to_str().unwrap()]);
     assert_eq!(stdout_json(&tokio::task::spawn_blocking(verify).await.unwrap())["checks"][0]["status"], "pass");

@@ -9,7 +9,7 @@ use super::harness::{Gateway, order};
 use crate::command::run_guide;
 use crate::server::{postgres_url, start_redis};
 
-const GUIDE: &str = "operations/backup.md";
+const GUIDE: &str = "gateway/backup.md";
 
 /// Backs up a completed operation, restores it, and expects its replay.
 ///

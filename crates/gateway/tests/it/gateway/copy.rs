@@ -29,7 +29,7 @@ use super::harness::{Gateway, assert_problem, order, serve_to_exit};
 use crate::command::{EXIT_USAGE, assert_failure, oncekey, run, run_guide, stderr, stdout, stdout_json};
 use crate::server::{RedisVariant, database, postgres_url, redis};
 
-const GUIDE: &str = "operations/backup.md";
+const GUIDE: &str = "gateway/backup.md";
 const HOUR: Duration = Duration::from_hours(1);
 
 pub(super) fn sqlite_url(directory: &TempDir, name: &str) -> String {

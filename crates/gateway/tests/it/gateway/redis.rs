@@ -1,7 +1,7 @@
 //! The gateway on Redis: guarantee levels and startup checks.
 //!
 //! The gateway derives its guarantee level from the server's durability settings; see
-//! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can set
+//! `docs/guarantees.md`. If it cannot read one of them, the operator can set
 //! `assume_guarantee`.
 
 use oncekey_testkit::CountingUpstream;
@@ -81,7 +81,7 @@ async fn check_reports_permissions_and_durability() {
         let output = blocking(run).await.expect("run oncekey");
         String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
     };
-    run_guide("guides/redis.md", "Permissions", &[("REDIS_URL", &server.url())]);
+    run_guide("gateway/redis.md", "Permissions", &[("REDIS_URL", &server.url())]);
     let report = check(server.url().replace("redis://", "redis://oncekey:PASSWORD@")).await;
     assert!(report.contains("the user has all required permissions"), "{report}");
     assert!(report.contains("`appendonly` is no"), "{report}");

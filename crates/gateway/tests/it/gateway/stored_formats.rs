@@ -268,7 +268,7 @@ async fn records_of_each_release_replay_from_redis() {
 #[test]
 fn current_version_has_a_set_and_no_set_was_rewritten() {
     let version = env!("CARGO_PKG_VERSION");
-    assert!(SETS.iter().any(|(name, _)| *name == version), "add a set for {version}; see docs/testing.md");
+    assert!(SETS.iter().any(|(name, _)| *name == version), "add a set for {version}; see docs/internals/testing.md");
     assert_eq!(fs::read_dir(set_directory("")).expect("list sets").count(), SETS.len(), "list each set in SETS");
     for (name, expected) in SETS {
         assert_eq!(digest(&set_directory(name)), expected, "the set {name} was changed; restore its files");

@@ -19,7 +19,7 @@ async fn only_documented_functions_look_public() {
     let select = "SELECT array_agg(proname::text) FROM pg_proc \
         WHERE pronamespace = 'oncekey'::regnamespace AND NOT proname ^@ '_'";
     let names: Vec<String> = shop.connect().await.row(select).await.get(0);
-    let reference = oncekey_testkit::docs::read("docs/reference/sql.md");
+    let reference = oncekey_testkit::docs::read("docs/sql/interface.md");
     for name in &names {
         assert!(reference.contains(&format!("oncekey.{name}(")), "{name} is not in the reference");
     }
