@@ -28,7 +28,7 @@ const SIGNIFICANT_DIGITS: u8 = 3;
 
 const REQUEST_HEAD: &str =
     "POST /orders HTTP/1.1\r\nhost: bench\r\ncontent-type: application/json\r\nx-account-id: acc-1\r\n";
-const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
+pub(crate) const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
 
 /// The end of an application's response, which starts with the order ID.
 const APPLICATION_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;

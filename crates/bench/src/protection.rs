@@ -28,6 +28,17 @@ pub(crate) const AXUM: [Protection; 8] = [
     Protection { name: "**Layer, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
 ];
 
+/// The transactional variants of the axum application, which differ in what a duplicate does while its key is taken.
+pub(crate) const DUPLICATE_HANDLING: [Protection; 3] = [
+    Protection { name: "Handwritten table that waits", keys: TRANSACTIONAL, compared_with: None },
+    Protection {
+        name: "Handwritten table that answers 409",
+        keys: "handwritten-try-lock",
+        compared_with: Some(TRANSACTIONAL),
+    },
+    Protection { name: "**Library, `run`**", keys: "library", compared_with: Some(TRANSACTIONAL) },
+];
+
 /// The variants that all Python applications have.
 pub(crate) const HANDWRITTEN_AND_ONCEKEY: [Protection; 4] = [
     Protection { name: "Handwritten table, transactional", keys: TRANSACTIONAL, compared_with: None },

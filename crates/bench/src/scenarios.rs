@@ -5,6 +5,7 @@ pub(crate) mod latency;
 pub(crate) mod layer;
 pub(crate) mod memory;
 pub(crate) mod python_instructions;
+pub(crate) mod retry_storm;
 pub(crate) mod soak;
 pub(crate) mod storage;
 pub(crate) mod throughput;

@@ -4,7 +4,8 @@
 //! - `library` or `library-two-steps`, the methods `run` and `run_then` of the crate `oncekey`;
 //! - `transactional` or `at-most-once`, the modes of the layer;
 //! - `handwritten-transactional`, `handwritten-two-steps` or `handwritten-at-most-once`, a table of keys with the same
-//!   guarantee.
+//!   guarantee;
+//! - `handwritten-try-lock`, a transactional table whose duplicates get 409 instead of waiting.
 //!
 //! It is a package of its own, so that it has only the dependencies and features that such an application has.
 
@@ -41,6 +42,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         "transactional" => (post(orders::create_with_claim), Some(Route::post("/orders").transactional())),
         "handwritten-at-most-once" => (post(handwritten::at_most_once), None),
         "handwritten-transactional" => (post(handwritten::transactional), None),
+        "handwritten-try-lock" => (post(handwritten::try_lock), None),
         "handwritten-two-steps" => (post(handwritten::two_steps), None),
         _ => return Err(format!("unknown protection {keys:?}").into()),
     };
