@@ -12,6 +12,7 @@ None of them sweeps, because no record expires during a run.
 
 import gc
 import os
+from datetime import timedelta
 
 import psycopg
 
@@ -20,6 +21,9 @@ import oncekey
 DATABASE_URL = os.environ["DATABASE_URL"]
 KEYS = os.environ["KEYS"]
 POOL_SIZE = int(os.environ["POOL_SIZE"])
+
+# Give a claim more time than the default. Under Valgrind on a busy machine, it would otherwise get 503 and end the run.
+STORE_TIMEOUT = timedelta(minutes=1)
 
 TABLES = """
     CREATE TABLE IF NOT EXISTS orders (

@@ -67,7 +67,7 @@ settings.configure(
             "CONN_MAX_AGE": 0 if "NEW_CONNECTIONS" in os.environ else None,
         }
     },
-    ONCEKEY={"SWEEP_INTERVAL": None},
+    ONCEKEY={"SWEEP_INTERVAL": None, "STORE_TIMEOUT": orders.STORE_TIMEOUT},
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.
 )
 app = get_wsgi_application()
