@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::extract::FromRequest as _;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use http::StatusCode;
 use oncekey::Once;
 use oncekey::axum::Idempotent;
@@ -17,6 +17,7 @@ use sqlx::postgres::PgPoolOptions;
 use crate::fixture::{Answer, Shop, post};
 
 const MIB: usize = 1024 * 1024;
+const POOL_SIZE: u32 = 4;
 
 fn gzip(body: &[u8], level: Compression) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), level);
@@ -43,8 +44,11 @@ fn peak_memory() -> usize {
 #[tokio::test]
 async fn request_waits_for_a_connection_without_its_decoded_body() {
     // The first request waits until all the others are hashed, which can take minutes on a busy machine.
-    let pool = PgPoolOptions::new().max_connections(4).acquire_timeout(Duration::from_hours(1));
-    let once = Once::new(pool.connect_lazy(&Shop::open().await.url()).unwrap());
+    let pool = PgPoolOptions::new().max_connections(POOL_SIZE).acquire_timeout(Duration::from_hours(1));
+    let pool = pool.connect_lazy(&Shop::open().await.url()).unwrap();
+    // Open every connection now. The hashing would otherwise hold up their logins, which PostgreSQL ends after a minute.
+    drop(try_join_all((0..POOL_SIZE).map(|_| pool.acquire())).await.unwrap());
+    let once = Once::new(pool);
     let body = gzip(&vec![b'a'; MIB], Compression::best());
     let keys: Vec<_> = (0..by_tier(100, 900)).map(|number| format!("key-{number}")).collect();
 
