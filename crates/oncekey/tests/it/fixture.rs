@@ -11,6 +11,8 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{TEST_TIMEOUT, wait_until};
 use sqlx::postgres::PgPoolOptions;
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection, PgPool};
+use tracing::Dispatch;
+use tracing::subscriber::{DefaultGuard, NoSubscriber};
 
 const TABLES: &str = "
     CREATE TABLE entries (id serial PRIMARY KEY, tag text NOT NULL, name text NOT NULL);
@@ -156,7 +158,8 @@ impl Answer {
 /// What this thread has logged since `Log::capture`.
 pub(crate) struct Log {
     text: Arc<Mutex<Vec<u8>>>,
-    _guard: tracing::subscriber::DefaultGuard,
+    _guard: DefaultGuard,
+    _noop: Dispatch,
 }
 
 impl Log {
@@ -173,7 +176,10 @@ impl Log {
         let text = Arc::default();
         let shared = Arc::clone(&text);
         let subscriber = tracing_subscriber::fmt().with_ansi(false).with_writer(move || Writer(Arc::clone(&shared)));
-        Self { text, _guard: tracing::subscriber::set_default(subscriber.finish()) }
+        // Register a second subscriber, which does nothing. With only one in the process, `tracing` disables a log
+        // statement for every thread if another test's thread reaches it first.
+        let noop = Dispatch::new(NoSubscriber::new());
+        Self { text, _guard: tracing::subscriber::set_default(subscriber.finish()), _noop: noop }
     }
 
     pub(crate) fn count(&self, text: &str) -> usize {
