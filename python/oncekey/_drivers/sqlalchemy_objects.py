@@ -1,0 +1,75 @@
+"""Keeps the objects of a SQLAlchemy session readable after oncekey's commit or rollback, and safe to lock."""
+
+from contextlib import suppress
+from copy import deepcopy
+from datetime import date
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+import sqlalchemy
+from sqlalchemy import event
+from sqlalchemy.orm import ORMExecuteState, Session
+
+
+class LoadedAttributes:
+    """A snapshot of the loaded attributes of a session's objects, such as the user, to restore after a rollback.
+
+    oncekey's rollback expires all attributes. Without oncekey there would be no rollback, so middleware may expect to
+    read them later. Reloading them fails if the session is closed, or if it is asynchronous and the reader cannot
+    await.
+    """
+
+    _IMMUTABLE = (str, int, float, bytes, Decimal, UUID, date, type(None))
+
+    def __init__(self, session: Session) -> None:
+        self._values: list[tuple[object, str, object]] = []
+        # Each entry also has a deep copy of the value, to detect changes in place.
+        self._mutable_values: list[tuple[object, str, object, object]] = []
+        for instance in session.identity_map.values():
+            state: Any = sqlalchemy.inspect(instance)
+            if state.modified:
+                continue
+            for name in state.dict.keys() & state.mapper.column_attrs.keys():
+                value = state.dict[name]
+                if isinstance(value, self._IMMUTABLE):
+                    self._values.append((instance, name, value))
+                    continue
+                with suppress(Exception):  # A value that cannot be copied stays expired.
+                    self._mutable_values.append((instance, name, value, deepcopy(value)))
+            for name, relationship in state.mapper.relationships.items():
+                value = state.dict.get(name)
+                if name in state.dict and not isinstance(value, dict):
+                    self._values.append((instance, name, list(value) if relationship.uselist else value))
+
+    def unchanged(self) -> list[tuple[object, str, object]]:
+        """Returns the (object, attribute name, value) entries that are safe to restore.
+
+        It leaves out values that were changed in place since the snapshot, and attributes that are already expired, as
+        after a failed flush.
+        """
+        values = list(self._values)
+        for instance, name, value, copy in self._mutable_values:
+            with suppress(Exception):
+                if value == copy:
+                    values.append((instance, name, value))
+        return [(instance, name, value) for instance, name, value in values if name in vars(instance)]
+
+
+def reload_when_locked(session: Session) -> None:
+    """From now on, makes a locking query replace the loaded values of its rows.
+
+    Call it after keeping objects loaded beyond their transaction. SQLAlchemy never overwrites a loaded attribute, so
+    even `FOR UPDATE` would return an old balance, and saving that would undo the debits of other requests.
+    """
+    event.listen(session, "do_orm_execute", _reload_locked_rows)
+
+
+def _reload_locked_rows(query: ORMExecuteState) -> None:
+    # Read the statement's private attribute, because SQLAlchemy has no public way to ask whether it locks.
+    if getattr(query.statement, "_for_update_arg", None) is None:
+        return
+    # Leave the objects alone if a change is pending and will not be flushed first. Reloading would discard it.
+    will_flush = query.session.autoflush and query.execution_options.get("autoflush", True)
+    if will_flush or not query.session.dirty:
+        query.update_execution_options(populate_existing=True)
