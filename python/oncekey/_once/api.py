@@ -85,9 +85,9 @@ def once(
 
     `database` is an engine, a sessionmaker or a pool, from which the function gets `db`. It can also be `db` itself:
     a session or a connection of SQLAlchemy or psycopg 3, or `django.db.connection`. Only the writes on `db` are
-    covered. They commit together with the key and the result, so the function must not commit. An exception rolls
-    them back and frees the key. Something must then call `once` again, such as a queue that redelivers its message
-    after an error or a crash.
+    covered. They commit together with the key and the result, so the function must not commit, except through
+    `oncekey.sqlalchemy.commit_or_flush`. An exception rolls them back and frees the key. Something must then call
+    `once` again, such as a queue that redelivers its message after an error or a crash.
 
     `scope` is the kind of work, or the account that owns the key. `key` is an ID, or any text or bytes that are not
     empty. Only the scope and the key identify the call, so a different function with the same pair counts as a

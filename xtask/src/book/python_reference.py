@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import griffe
 
-MODULES = ["oncekey.fastapi", "oncekey.django", "oncekey", "oncekey.alembic"]
+MODULES = ["oncekey.fastapi", "oncekey.sqlalchemy", "oncekey.django", "oncekey", "oncekey.alembic"]
 LINE_LENGTH = 80
 
 HEADER = """\
@@ -46,7 +46,8 @@ def signature(name: str, function: griffe.Function) -> str:
         if parameter.kind is kinds.keyword_only and not any(part.startswith("*") for part in parts):
             parts.append("*")
         stars = {kinds.var_positional: "*", kinds.var_keyword: "**"}.get(parameter.kind, "")
-        default = "" if stars or parameter.default is None else f" = {parameter.default}"
+        value = "..." if str(parameter.default).startswith("_") else parameter.default  # Hide a private default.
+        default = "" if stars or value is None else f" = {value}"
         parts.append(f"{stars}{parameter.name}: {parameter.annotation}{default}")
         if parameter.kind is kinds.positional_only:
             parts = [*(part for part in parts if part != "/"), "/"]

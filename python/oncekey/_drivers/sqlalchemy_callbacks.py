@@ -1,0 +1,43 @@
+"""Holds each `then` of `commit_or_flush` until its writes have committed."""
+
+from typing import Protocol
+
+from sqlalchemy.orm import Session, SessionTransaction
+
+
+class Callback(Protocol):
+    """A function that needs no arguments. As a `Callable`, it would make mypy reject `lambda row=row: ...`."""
+
+    def __call__(self) -> object: ...
+
+
+class Callbacks:
+    """The callbacks of one transaction. Each belongs to the savepoint in which it was added, and shares its fate."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        # The callbacks of the transaction and of each open savepoint, outermost first.
+        self._waiting: dict[SessionTransaction | None, list[Callback]] = {}
+        self._due: list[Callback] = []
+
+    def add(self, callback: Callback) -> None:
+        innermost = self._session.get_nested_transaction() or self._session.get_transaction()
+        self._waiting.setdefault(innermost, []).append(callback)
+
+    def release(self, savepoint: SessionTransaction) -> None:
+        """Hands the callbacks of a released savepoint to its parent."""
+        self._waiting.setdefault(savepoint.parent, []).extend(self._waiting.pop(savepoint, ()))
+
+    def discard(self, transaction: SessionTransaction) -> None:
+        """Drops the callbacks that a transaction or a savepoint still has when it ends."""
+        self._waiting.pop(transaction, None)
+
+    def mark_committed(self) -> None:
+        """Makes the waiting callbacks due. Call it only when PostgreSQL has confirmed the commit."""
+        self._due = [callback for callbacks in self._waiting.values() for callback in callbacks]
+        self._waiting = {}
+
+    def take_due(self) -> list[Callback]:
+        """Removes and returns the callbacks whose writes have committed, in the order in which they were added."""
+        due, self._due = self._due, []
+        return due
