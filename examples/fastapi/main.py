@@ -17,6 +17,7 @@ import oncekey
 import payments
 from database import Db, OrderRow, create_tables, engine, get_session
 from dependencies import Account, idempotency
+from oncekey.sqlalchemy import acommit_or_flush
 from schemas import InvalidOrderError, Order, order_json
 
 # A gateway is optional. It answers 202 for slow orders, and it installs oncekey's schema and claims the keys itself.
@@ -49,7 +50,7 @@ async def place_order(request: Request, account_id: Account, db: Db) -> Response
         await asyncio.sleep(2)  # Simulates slow work.
     row = OrderRow(account_id=account_id, operation_id=str(oncekey.current_operation().id), content=order.to_json())
     db.add(row)
-    await db.flush()  # Generates the ID. oncekey commits the row together with the response.
+    await acommit_or_flush(db)  # Replaces db.commit(). The row commits together with the response.
     return Response(order_json(row), 201, {"Location": f"/orders/{row.order_id}"}, "application/json")
 
 
