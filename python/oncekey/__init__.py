@@ -6,10 +6,10 @@ else, such as in a queue consumer.
 
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
 from oncekey._once.api import OnceOptions, aonce, once
-from oncekey._operation import Operation, Scope, current_operation
+from oncekey._once.operation import Operation, Scope, current_operation
 from oncekey._options import Options, RouteOptions
 from oncekey._store.install import ainstall_schema, install_schema
-from oncekey._unknown import UnknownOperation, alist_unknown, aresolve, list_unknown, resolve
+from oncekey._store.unknown import UnknownOperation, alist_unknown, aresolve, list_unknown, resolve
 
 __all__ = [
     "ConfigurationError",

@@ -10,13 +10,13 @@ from types import ModuleType
 from oncekey._drivers.base import Connection, Pool
 from oncekey._errors import ConfigurationError
 
-# Maps the top-level package of a database object's class to the module here that adapts it.
+# Maps the top-level package of a database object's class to the module that adapts it.
 _ADAPTERS = {
-    "asyncpg": "asyncpg",
-    "django": "django",
-    "psycopg": "psycopg",
-    "psycopg_pool": "psycopg",
-    "sqlalchemy": "sqlalchemy",
+    "asyncpg": "oncekey._drivers.asyncpg",
+    "django": "oncekey.django._driver",
+    "psycopg": "oncekey._drivers.psycopg",
+    "psycopg_pool": "oncekey._drivers.psycopg",
+    "sqlalchemy": "oncekey._drivers.sqlalchemy",
 }
 
 
@@ -40,7 +40,7 @@ def adapt(source: object) -> Connection | Pool:
 @lru_cache(maxsize=64)
 def _adapters_of(classes: tuple[type, ...]) -> list[ModuleType]:
     packages = [cls.__module__.partition(".")[0] for cls in classes]
-    return [import_module(f"{__name__}.{_ADAPTERS[package]}") for package in packages if package in _ADAPTERS]
+    return [import_module(_ADAPTERS[package]) for package in packages if package in _ADAPTERS]
 
 
 def watch_sessions() -> None:

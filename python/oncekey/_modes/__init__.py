@@ -1,1 +1,1 @@
-"""The HTTP protocol for one request. `base` has what all modes share, and `settle` chooses the outcome."""
+"""The HTTP protocol for one request. `execution` has what all modes share, and `settle` chooses the outcome."""

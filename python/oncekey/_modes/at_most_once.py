@@ -15,7 +15,7 @@ from oncekey import _metrics
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, logger
 from oncekey._messages import Response
-from oncekey._modes.base import Execution
+from oncekey._modes.execution import Execution
 from oncekey._modes.settle import Decision, Ending, settle
 from oncekey._store.base import Write
 from oncekey._store.functions import Found, Identity

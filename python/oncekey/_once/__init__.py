@@ -1,1 +1,1 @@
-"""Functions whose writes commit once, outside the HTTP protocol."""
+"""The running operation, and functions whose writes commit once, outside the HTTP protocol."""

@@ -15,7 +15,15 @@ from oncekey._drivers.base import Connection, Pool, transaction
 from oncekey._errors import ConfigurationError, TransactionError
 from oncekey._once import values
 from oncekey._once.call import TransactionalCall
-from oncekey._operation import Operation, OperationContext, Scope, ScopePart, current_context, encode_scope, to_text
+from oncekey._once.operation import (
+    Operation,
+    OperationContext,
+    Scope,
+    ScopePart,
+    current_context,
+    encode_scope,
+    to_text,
+)
 from oncekey._options import Settings
 from oncekey._store.functions import Identity
 from oncekey._store.sweep import sweep

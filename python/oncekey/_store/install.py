@@ -1,9 +1,9 @@
 """Installs oncekey's schema."""
 
 from oncekey import _core
-from oncekey._databases import call_sync, transaction_on
 from oncekey._errors import ConfigurationError, describe, sqlstate
 from oncekey._options import Settings
+from oncekey._store.databases import call_sync, transaction_on
 
 # The SQLSTATEs that become a `ConfigurationError`: the installer refused the schema, or the role lacks a privilege.
 _REFUSALS = ("55000", "42501")

@@ -14,7 +14,7 @@ from django.db.models import Model
 from django.http import Http404, HttpRequest
 
 from oncekey._coroutines import resolve
-from oncekey._operation import Scope, ScopePart
+from oncekey._once.operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
 from oncekey.django._state import Skipped

@@ -20,9 +20,9 @@ from oncekey import _messages
 from oncekey._coroutines import run_sync
 from oncekey._errors import logger
 from oncekey._messages import BodyCopy, Response
-from oncekey._modes.base import Execution, State
+from oncekey._modes.execution import Execution, State
 from oncekey._modes.settle import Ending
-from oncekey._operation import GeneratorContext
+from oncekey._once.operation import GeneratorContext
 
 # Keeps the producer tasks alive. The event loop holds only weak references, so they could be garbage-collected.
 _producers: set[asyncio.Task[None]] = set()

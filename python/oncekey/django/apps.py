@@ -10,8 +10,8 @@ class OncekeyConfig(AppConfig):
 
     def ready(self) -> None:
         import_module("oncekey.django._checks")
-        connections = import_module("oncekey.django._connections")
-        pre_migrate.connect(connections.install_if_needed, sender=self)
-        post_migrate.connect(connections.clear_test_records)
+        store = import_module("oncekey.django._store")
+        pre_migrate.connect(store.install_if_needed, sender=self)
+        post_migrate.connect(store.clear_test_records)
         if apps.is_installed("drf_spectacular"):
             import_module("oncekey.django._spectacular")

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from typing import Any, Literal
 from uuid import UUID
 
-from oncekey._databases import call_sync, transaction_on
 from oncekey._drivers.base import Connection
 from oncekey._errors import describe, sqlstate
+from oncekey._store.databases import call_sync, transaction_on
 from oncekey._store.functions import Functions
 
 _PAGE_SIZE = 1000

@@ -19,11 +19,11 @@ from django.db.transaction import atomic
 from oncekey import _core
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
-from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
 from oncekey._errors import ConfigurationError
 from oncekey._store.base import IDLE_SECONDS, Store, Work, Write
 from oncekey._store.functions import Functions
 from oncekey._store.install import install_schema
+from oncekey.django._driver import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
 from oncekey.django._settings import Configuration, configuration
 from oncekey.django._threads import DaemonThreads
 

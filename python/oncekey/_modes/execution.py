@@ -21,12 +21,12 @@ from oncekey._errors import logger
 from oncekey._hidden import HiddenText
 from oncekey._messages import Headers, Outcome, ProblemError, Request, Response, body_too_large
 from oncekey._modes.settle import Ending
-from oncekey._modes.waiters import TooManyWaitersError, Wait, retry_after
+from oncekey._once.operation import Operation, encode_scope, unrecorded_operation
 from oncekey._once.steps import Attempt
-from oncekey._operation import Operation, encode_scope, unrecorded_operation
 from oncekey._options import Mode, Settings
 from oncekey._store.base import Store, StoreError, Work
 from oncekey._store.functions import Found, Identity
+from oncekey._store.waiters import TooManyWaitersError, Wait, retry_after
 
 # The outcome that a problem counts as in `oncekey_requests_total`. All others count as `rejected`.
 _PROBLEM_OUTCOMES = {

@@ -14,6 +14,7 @@ from oncekey._drivers import not_postgresql
 from oncekey._drivers.base import COMMIT_ADVICE, ROLLBACK_ADVICE, SAVEPOINT_ADVICE, Connection, Pool, TransactionState
 from oncekey._errors import ConfigurationError, sqlstate
 from oncekey._options import Settings
+from oncekey.django._settings import configuration
 
 _IN_ERROR = 3  # libpq's PQTRANS_INERROR
 _INVALID_TERMINATION = "2D000"  # The SQLSTATE of oncekey's check against an early commit.
@@ -259,7 +260,4 @@ class DjangoConnection(Connection):
         return getattr(self.native, "schema_name", None)
 
     def default_settings(self) -> Settings:
-        # Imported here to avoid a cycle: `oncekey.django` imports this module.
-        from oncekey.django._settings import configuration
-
         return configuration().settings
