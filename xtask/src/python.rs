@@ -12,6 +12,10 @@ use crate::{Result, tools};
 const SOURCES: [&str; 5] =
     [".", "../examples/django", "../examples/fastapi", "../examples/long-operations", "../crates/bench/apps"];
 
+/// The oldest supported and the newest stable Python, with replacements for the pinned packages that do not run on them.
+const OTHER_PYTHONS: [(&str, &[&str]); 2] =
+    [("3.11", &["Deprecated==1.3.1", "Django==5.2.20", "rpds-py==2026.9.1"]), ("3.15", &[])];
+
 /// Further environments for the tests, as names and the packages that replace the pinned ones.
 const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
     (
@@ -69,20 +73,24 @@ pub(crate) fn place_extension() -> Result {
     Ok(fs::rename(temporary, directory().join("oncekey/_core.abi3.so"))?)
 }
 
-/// Runs ruff, mypy and pytest.
+/// Runs ruff, import-linter, mypy and pytest.
 pub(crate) fn check() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     for arguments in [&["format", "--check"][..], &["check"]] {
         let mut ruff = command(&programs.join("ruff"));
         run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).args(SOURCES))?;
     }
+    run(command(&programs.join("lint-imports")).arg("--no-cache"))?;
     run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))?;
     run(&mut pytest(&programs)?)
 }
 
 /// Runs pytest with other versions of Python, the frameworks and the drivers.
 pub(crate) fn test_other_versions() -> Result {
-    let mut environments = vec![("Python 3.11", tools::install_oldest_python()?)];
+    let mut environments = Vec::new();
+    for (version, overrides) in OTHER_PYTHONS {
+        environments.push((version, tools::install_other_python(version, overrides)?));
+    }
     for (name, overrides) in OTHER_VERSIONS {
         environments.push((name, tools::install_python_variant(name, overrides)?));
     }
