@@ -1,7 +1,10 @@
 //! Starts the axum application in `apps/axum`, and checks its orders.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use oncekey_testkit::PostgresServer;
 
 use crate::database::{Database, POSTGRES_DATABASE, Store};
 use crate::protection::NONE;
@@ -12,7 +15,7 @@ use crate::{Result, workspace};
 const PACKAGE: &str = "oncekey-bench-axum";
 
 /// The size of the application's pool, which is sqlx's default.
-const POOL_SIZE: usize = 10;
+pub(crate) const POOL_SIZE: usize = 10;
 
 /// Builds the application and returns its path.
 pub(crate) fn build() -> Result<PathBuf> {
@@ -22,7 +25,20 @@ pub(crate) fn build() -> Result<PathBuf> {
 /// Starts the application with its own database and no orders. Checks that it replays a retry if it has keys.
 pub(crate) async fn start(program: &Path, keys: &str) -> Result<Target> {
     let database = Database::start(Store::Postgres)?;
-    let server = Server::start(Command::new(program).args([&database.url(), &POOL_SIZE.to_string(), keys])).await?;
+    let address = database.postgres()?.address();
+    start_with(program, keys, database, address, POOL_SIZE).await
+}
+
+/// Like [`start`], with a `database` that the application reaches at `address`.
+pub(crate) async fn start_with(
+    program: &Path,
+    keys: &str,
+    database: Database,
+    address: SocketAddr,
+    pool_size: usize,
+) -> Result<Target> {
+    let url = PostgresServer::url_at(address, POSTGRES_DATABASE);
+    let server = Server::start(Command::new(program).args([&url, &pool_size.to_string(), keys])).await?;
     server.check_retry(keys != NONE.keys).await.map_err(|error| format!("{keys}: {error}"))?;
     database.postgres()?.execute(POSTGRES_DATABASE, "TRUNCATE orders").await?;
     Ok(Target::new(server, database))

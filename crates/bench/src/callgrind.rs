@@ -1,10 +1,14 @@
 //! Runs programs under Valgrind's callgrind, and reads its profiles.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use oncekey_testkit::{PostgresServer, Release, TempDir, scratch_dir};
+
 use crate::Result;
+use crate::database::Database;
 
 /// Returns the options of `valgrind` that write a profile to `file` at exit, and the first dump to `FILE.1`.
 pub(crate) fn options(file: &Path) -> [String; 3] {
@@ -16,6 +20,26 @@ pub(crate) fn options(file: &Path) -> [String; 3] {
 pub(crate) fn control(pid: i32, command: &str) -> Result {
     let output = Command::new("vgdb").arg(format!("--pid={pid}")).args(command.split(' ')).output()?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).into()) }
+}
+
+/// Starts PostgreSQL under callgrind. Also returns the directory to which each connection writes its profile.
+pub(crate) fn start_postgres() -> Result<(Database, TempDir)> {
+    let profiles = scratch_dir()?;
+    fs::set_permissions(profiles.path(), Permissions::from_mode(0o777))?; // The server may run as another user.
+    let mut valgrind = vec!["valgrind".to_owned(), "--trace-children=yes".to_owned()];
+    valgrind.extend(options(&profiles.path().join("%p")));
+    valgrind.push("--toggle-collect=PostgresMain".to_owned());
+    // Turn off the pipes for vgdb, which are named after the PID. A killed Python process leaves its pipes behind, and
+    // a server process of another user would fail to start if it got the same PID.
+    valgrind.push("--vgdb=no".to_owned());
+    let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
+    Ok((database, profiles))
+}
+
+/// Stops a server from [`start_postgres`], and returns the profiles of its processes.
+pub(crate) fn stop_postgres(database: &Database, profiles: &TempDir) -> Result<Vec<Profile>> {
+    database.postgres()?.stop()?;
+    fs::read_dir(profiles.path())?.map(|file| Profile::read(&file?.path())).collect()
 }
 
 pub(crate) struct Profile(String);

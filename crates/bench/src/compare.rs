@@ -35,10 +35,18 @@ pub(crate) enum Workload {
     FullLoad,
     /// An open loop, at this many requests per second.
     AtRate(f64),
+    /// Like `FullLoad`, with these keys, which have already executed.
+    Replays(Keys),
 }
 
 impl Config {
-    /// Runs one trial, in which every request has a new key.
+    /// Describes the method of measurement.
+    pub(crate) fn method(self) -> String {
+        let Self { rounds, clients, duration, .. } = self;
+        format!("{clients} clients, medians of {rounds} × {} s.", duration.as_secs_f64())
+    }
+
+    /// Runs one trial.
     pub(crate) async fn measure(self, server: &Server, database: &Database, workload: Workload) -> Result<Sample> {
         let mut clients = Clients::connect(server.address, self.clients).await?;
         let warm_up = clients.send(workload.load(self.warm_up)).await?;
@@ -57,11 +65,12 @@ impl Config {
 
 impl Workload {
     fn load(self, max_duration: Duration) -> Load {
-        let rate = match self {
-            Self::FullLoad => None,
-            Self::AtRate(rate) => Some(rate),
+        let load = match self {
+            Self::FullLoad => Load::execute(Keys::fresh(), u64::MAX),
+            Self::AtRate(rate) => Load { rate: Some(rate), ..Load::execute(Keys::fresh(), u64::MAX) },
+            Self::Replays(keys) => Load::replay(keys, u64::MAX),
         };
-        Load { max_duration, rate, ..Load::execute(Keys::fresh(), u64::MAX) }
+        Load { max_duration, ..load }
     }
 }
 
@@ -167,8 +176,7 @@ impl<N: Copy + Display + PartialEq> Comparison<N> {
 
     /// Describes the method of measurement.
     pub(crate) fn method(&self) -> String {
-        let Config { rounds, clients, duration, .. } = self.config;
-        format!("{clients} clients, medians of {rounds} × {} s.", duration.as_secs_f64())
+        self.config.method()
     }
 }
 

@@ -54,6 +54,11 @@ impl Keys {
         Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), period: u64::MAX }
     }
 
+    /// Returns `count` keys that no earlier request has used, which then repeat.
+    pub(crate) fn repeating(count: u64) -> Self {
+        Self { period: count, ..Self::fresh() }
+    }
+
     /// Appends the header with the key at `index`, formatted like a UUID.
     fn write_header(self, index: u64, request: &mut Vec<u8>) -> std::io::Result<()> {
         // Multiplying by an odd number scatters the keys without making any two equal.

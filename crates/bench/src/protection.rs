@@ -11,6 +11,7 @@ pub(crate) struct Protection {
 }
 
 const TRANSACTIONAL: &str = "handwritten-transactional";
+const DEADPOOL: &str = "deadpool-handwritten";
 const TWO_STEPS: &str = "handwritten-two-steps";
 const AT_MOST_ONCE: &str = "handwritten-at-most-once";
 
@@ -27,6 +28,18 @@ pub(crate) const AXUM: [Protection; 8] = [
     Protection { name: "Handwritten table, at-most-once", keys: AT_MOST_ONCE, compared_with: None },
     Protection { name: "**Layer, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
 ];
+
+/// The library and the transactional tables on each driver of the axum application.
+pub(crate) const DRIVERS: [Protection; 5] = [
+    Protection { name: "sqlx, handwritten table", keys: TRANSACTIONAL, compared_with: None },
+    Protection { name: "**sqlx, library**", keys: "library", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "deadpool, handwritten table", keys: DEADPOOL, compared_with: None },
+    Protection { name: "deadpool, table that pipelines", keys: "deadpool-pipelined", compared_with: Some(DEADPOOL) },
+    Protection { name: "**deadpool, library**", keys: "deadpool-library", compared_with: Some(DEADPOOL) },
+];
+
+pub(crate) const UNPREPARED: Protection =
+    Protection { name: "**deadpool, library, unprepared**", keys: "deadpool-library-unprepared", compared_with: None };
 
 /// The transactional variants of the axum application, which differ in what a duplicate does while its key is taken.
 pub(crate) const DUPLICATE_HANDLING: [Protection; 3] = [

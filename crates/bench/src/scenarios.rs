@@ -1,5 +1,6 @@
 //! The scenarios. Each one starts its own servers and returns a report.
 
+pub(crate) mod drivers;
 pub(crate) mod instructions;
 pub(crate) mod latency;
 pub(crate) mod layer;

@@ -2,12 +2,10 @@
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Client, PostgresServer, Release, TestRequest, scratch_dir};
+use oncekey_testkit::{Client, TestRequest};
 
 use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
@@ -109,22 +107,12 @@ async fn count_python(application: Application, keys: &str, package: &Path, requ
 
 /// Returns the round trips and the instructions of all connections to a server that handles `requests`.
 async fn count_postgres(application: Application, keys: &str, package: &Path, requests: u64) -> Result<[f64; 2]> {
-    let profiles = scratch_dir()?;
-    fs::set_permissions(profiles.path(), Permissions::from_mode(0o777))?; // The server may run as another user.
-    let mut valgrind = vec!["valgrind".to_owned(), "--trace-children=yes".to_owned()];
-    valgrind.extend(callgrind::options(&profiles.path().join("%p")));
-    valgrind.push("--toggle-collect=PostgresMain".to_owned());
-    // Turn off the pipes for vgdb, which are named after the PID. A killed Python process leaves its pipes behind, and
-    // a server process of another user would fail to start if it got the same PID.
-    valgrind.push("--vgdb=no".to_owned());
-    let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
+    let (database, profiles) = callgrind::start_postgres()?;
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
     let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
     Load::execute(Keys::fresh(), requests).send(target.server.address, 1).await?;
-    target.database.postgres()?.stop()?;
     let mut counts = [0.0; 2];
-    for file in fs::read_dir(profiles.path())? {
-        let profile = Profile::read(&file?.path())?;
+    for profile in callgrind::stop_postgres(&target.database, &profiles)? {
         // Each of the server's short answers is one write.
         counts[0] += profile.calls(|_, callee| callee == "secure_write") as f64;
         counts[1] += profile.instructions().unwrap_or(0) as f64;

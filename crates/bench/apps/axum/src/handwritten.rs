@@ -19,12 +19,18 @@ pub(crate) const TABLE: &str = "
     CREATE INDEX ON handwritten_keys (expires_at)";
 
 /// Inserts the key. If another transaction has inserted it, this waits until that one ends.
-const CLAIM: &str =
+pub(crate) const CLAIM: &str =
     "INSERT INTO handwritten_keys (account_id, key, request_hash) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING";
 
 /// Inserts the key, unless another transaction holds its lock. The lock takes no round trip of its own.
 const TRY_CLAIM: &str = "INSERT INTO handwritten_keys (account_id, key, request_hash) SELECT $1, $2, $3 \
     WHERE pg_try_advisory_xact_lock(hashtext($1), hashtext($2)) ON CONFLICT DO NOTHING";
+
+pub(crate) const FIND: &str =
+    "SELECT request_hash, status, location, body FROM handwritten_keys WHERE account_id = $1 AND key = $2";
+
+pub(crate) const RECORD: &str =
+    "UPDATE handwritten_keys SET status = $3, location = $4, body = $5 WHERE account_id = $1 AND key = $2";
 
 /// Commits the key, the order and the response one after the other. After a crash, the key stays claimed.
 pub(crate) async fn at_most_once(State(pool): State<PgPool>, request: OrderRequest) -> Result<Response, Error> {
@@ -90,8 +96,6 @@ async fn claim(
     insert: &'static str,
     request: &OrderRequest,
 ) -> Result<Option<Response>, Error> {
-    const FIND: &str =
-        "SELECT request_hash, status, location, body FROM handwritten_keys WHERE account_id = $1 AND key = $2";
     type Row = (Vec<u8>, Option<i32>, Option<String>, Option<Vec<u8>>);
 
     let OrderRequest { account, key, body, .. } = request;
@@ -112,8 +116,6 @@ async fn claim(
 }
 
 async fn record(connection: &mut PgConnection, request: &OrderRequest, reply: &Reply) -> Result<(), Error> {
-    const RECORD: &str =
-        "UPDATE handwritten_keys SET status = $3, location = $4, body = $5 WHERE account_id = $1 AND key = $2";
     let update = sqlx::query(RECORD).bind(&request.account).bind(&request.key);
     update.bind(i32::from(reply.status.as_u16())).bind(&reply.location).bind(&reply.body).execute(connection).await?;
     Ok(())
