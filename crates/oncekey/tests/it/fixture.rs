@@ -30,6 +30,9 @@ pub(crate) trait Driver: Database + Clone {
     /// Runs a statement, and returns whether it succeeded.
     async fn execute(connection: &mut Connection<Self>, sql: &str) -> bool;
 
+    /// Runs a query that stays prepared, unless the driver's cache of statements is disabled.
+    async fn query_cached(connection: &mut Connection<Self>) -> bool;
+
     /// Runs a statement in a transaction that a service begins for itself, and then commits or rolls that back.
     async fn execute_nested(connection: &mut Connection<Self>, sql: &str, commits: bool);
 }
@@ -45,6 +48,10 @@ impl Driver for PgPool {
 
     async fn execute(connection: &mut PgConnection, sql: &str) -> bool {
         sqlx::query(AssertSqlSafe(sql)).persistent(false).execute(connection).await.is_ok()
+    }
+
+    async fn query_cached(connection: &mut PgConnection) -> bool {
+        sqlx::query("SELECT 1").execute(connection).await.is_ok()
     }
 
     async fn execute_nested(connection: &mut PgConnection, sql: &str, commits: bool) {

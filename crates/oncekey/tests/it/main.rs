@@ -12,6 +12,8 @@ mod faults;
 mod fixture;
 mod guides;
 mod handlers;
+mod poolers;
+mod replays;
 mod requests;
 mod retries;
 mod run_then;

@@ -44,6 +44,8 @@ pub(crate) async fn run_script<D: Driver>(connection: &mut Connection<D>, script
                 D::execute_nested(connection, &insert, step == "service").await;
                 continue;
             }
+            "cached" if D::query_cached(connection).await => continue,
+            "cached" => return Ending { is_ok: false, status: 500, ..ending },
             "violate" => {
                 assert!(!D::execute(connection, "INSERT INTO taken VALUES ('taken')").await);
                 continue;

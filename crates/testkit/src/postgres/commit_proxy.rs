@@ -1,4 +1,4 @@
-//! A PostgreSQL proxy that counts statements and cuts connections just before or after a commit.
+//! A PostgreSQL proxy that counts statements and round trips, and cuts connections just before or after a commit.
 //!
 //! It supports simple queries such as `COMMIT`, and extended-protocol statements that autocommit at
 //! `Sync`. It does not support TLS.
@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -53,6 +54,7 @@ struct Shared {
     rules: Mutex<Vec<Rule>>,
     statements: Mutex<HashMap<String, u64>>,
     parsed: Mutex<HashMap<String, u64>>,
+    round_trips: AtomicU64,
     cuts: watch::Sender<u32>,
 }
 
@@ -75,6 +77,7 @@ impl CommitFaultProxy {
             rules: Mutex::default(),
             statements: Mutex::default(),
             parsed: Mutex::default(),
+            round_trips: AtomicU64::new(0),
             cuts: watch::Sender::new(0),
         });
         let server = Server::start(&shared, connect);
@@ -112,6 +115,11 @@ impl CommitFaultProxy {
     /// Returns the number of executed statements that contain `pattern`. An empty pattern matches all.
     pub fn statements(&self, pattern: &str) -> u64 {
         total(&self.shared.statements, pattern)
+    }
+
+    /// Returns the number of requests that were sent while no response was outstanding. A pipeline counts once.
+    pub fn round_trips(&self) -> u64 {
+        self.shared.round_trips.load(Ordering::Relaxed)
     }
 
     /// Returns the number of `Parse` messages that contain `pattern`. A prepared statement counts once.
@@ -238,6 +246,9 @@ impl Session {
                 self.planned_cut = Some(PlannedCut { at, earlier_responses: self.pending_responses });
             }
             let commits = matches!(kind, Some(SYNC | QUERY));
+            if commits && self.pending_responses == 0 {
+                self.shared.round_trips.fetch_add(1, Ordering::Relaxed);
+            }
             self.stop_reading = commits && self.planned_cut.is_some();
             if self.stop_reading && self.planned_cut.as_ref().is_some_and(|cut| cut.at == CutPoint::BeforeCommit) {
                 forward.extend_from_slice(if kind == Some(QUERY) { NOOP_QUERY } else { FLUSH });

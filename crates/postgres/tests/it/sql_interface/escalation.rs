@@ -4,6 +4,7 @@
 //! add an unsafe function, and must catch it.
 
 use oncekey_postgres::migrate;
+use tokio_postgres::error::SqlState;
 
 use super::Shop;
 use crate::fixture::{SqlClient, Target, options};
@@ -95,8 +96,33 @@ async fn temporary_type_does_not_run_as_the_owner() {
     }
 }
 
-/// The test above sees only the variables that its calls reach. Here each built-in type is hidden behind an undefined
-/// one, so a function fails to compile if any of its variables depends on the search path.
+/// `_reserve` and `_record` do not validate their arguments, so they must never have their owner's rights on the table.
+#[tokio::test]
+async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path() {
+    const RESERVE: &str = "SELECT oncekey._reserve(oncekey._operation_id('default', 'acc-1', 'key'), sha256('order'), \
+        'default', '1 minute')";
+    const RECORD: &str = "SELECT oncekey._record(oncekey._operation_id('default', 'acc-1', 'key'), 201, '', 'order', \
+        'acc-1', 'key', sha256('order'), '', '', '', 'v3', 'default', '1 hour')";
+    for server in SERVERS {
+        let shop = Shop::open(server).await;
+        let Attacker(attacker) = Attacker::log_in(&shop, "reserves").await;
+        for statement in [RESERVE, &format!("DECLARE oncekey_reservation CURSOR FOR SELECT; {RECORD}")] {
+            let error = attacker.assert_error(statement, &SqlState::INSUFFICIENT_PRIVILEGE).await;
+            assert!(error.message().contains("table idempotency_keys"), "{error}");
+        }
+
+        // Hide each built-in type, and a function that both call, behind one that fails.
+        let owner = shop.connect().await;
+        let domain = "format('CREATE DOMAIN public.%I AS pg_catalog.%1$I CHECK (false)', typname)";
+        owner.execute(&select_all(&owner, domain, &format!("{TYPES} AND typtype = 'b'")).await.join(";")).await;
+        owner.execute("CREATE FUNCTION public.boolsend(boolean) RETURNS bytea RETURN int4send(1 / 0)").await;
+        owner.execute(&format!("SET LOCAL search_path = public, pg_catalog; {RESERVE}; {RECORD}; {RESERVE}")).await;
+        assert_eq!(attacker.claim("key").await, "completed");
+    }
+}
+
+/// `temporary_type_does_not_run_as_the_owner` sees only the variables that its calls reach. Here each built-in type is
+/// hidden behind an undefined one, so a function fails to compile if any of its variables depends on the search path.
 #[tokio::test]
 async fn no_variable_takes_its_type_from_the_search_path() {
     for server in SERVERS {
