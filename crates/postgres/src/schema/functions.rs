@@ -67,11 +67,10 @@ async fn inspect(options: &PostgresOptions) -> Result<FunctionStatus, PgError> {
     Ok(if public.is_empty() { FunctionStatus::Installed } else { FunctionStatus::Public(public) })
 }
 
-/// Returns the name of each function that the installation creates, and whether its last definition is `SECURITY
-/// DEFINER`. A handwritten list could leave out a new function.
+/// Returns the name of each function that the installation creates, and whether it is `SECURITY DEFINER`. A
+/// handwritten list could leave out a new function.
 fn created_functions(installation: &str) -> BTreeMap<&str, bool> {
-    let definitions = installation.split("CREATE ").filter_map(|statement| {
-        let definition = statement.trim_start_matches("OR REPLACE ").strip_prefix("FUNCTION oncekey.")?;
+    let definitions = installation.split("CREATE OR REPLACE FUNCTION oncekey.").skip(1).filter_map(|definition| {
         let (name, rest) = definition.split_once('(')?;
         let (attributes, _) = rest.split_once(['$', ';'])?;
         Some((name, attributes.contains("SECURITY DEFINER")))

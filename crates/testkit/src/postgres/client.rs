@@ -89,6 +89,13 @@ impl Postgres {
         self.dump_with(database, &[])
     }
 
+    /// Returns the lines of a dump without data, in a form that is equal for equal schemas. Blocks.
+    pub fn dump_schema(&self, database: &str) -> io::Result<Vec<String>> {
+        let dump = self.dump_with(database, &["--schema-only"])?;
+        // Leave out the commands for psql, which contain a random token.
+        Ok(dump.lines().filter(|line| !line.starts_with('\\')).map(str::to_owned).collect())
+    }
+
     /// Like [`dump`](Self::dump), with options for `pg_dump`.
     pub fn dump_with(&self, database: &str, options: &[&str]) -> io::Result<String> {
         let program = self.release.bin_dir()?.join("pg_dump");

@@ -12,14 +12,11 @@ use super::{Sql, order};
 use crate::gateway::harness::Gateway;
 use crate::server::postgres_url;
 
-/// What a later release might do: add a column, an index and a function, and change a function.
+/// What a later release might do: add a column and an index. The installer then replaces every function.
 const NEXT: Upgrade = Upgrade {
     statements: "
         ALTER TABLE oncekey.idempotency_keys ADD COLUMN region TEXT DEFAULT 'eu';
-        CREATE INDEX ON oncekey.idempotency_keys (region) WHERE region <> 'eu';
-        CREATE FUNCTION oncekey.regions() RETURNS bigint LANGUAGE sql AS 'SELECT 1';
-        CREATE OR REPLACE FUNCTION oncekey._commit_durably() RETURNS boolean LANGUAGE sql
-            AS $$ SELECT set_config('synchronous_commit', 'on', true) IS NOT NULL $$;",
+        CREATE INDEX ON oncekey.idempotency_keys (region) WHERE region <> 'eu';",
     oldest_supported_version: VERSION,
 };
 

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use oncekey_core::Scope;
+use oncekey_core::sql::Schema;
 use oncekey_store::{Clock as _, SystemClock};
 use oncekey_testkit::{
     CountingUpstream, PostgresServer, RawResponse, RedisServer, Release, TempDir, libfaketime, scratch_dir,
@@ -247,6 +248,21 @@ fn digest(set: &Path) -> String {
 async fn replay_all(backend: Backend) {
     for (name, _) in SETS {
         replay(&set_directory(name), backend).await;
+    }
+}
+
+#[tokio::test]
+async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
+    let install_and_dump = async |snapshot: Option<&Path>| {
+        let Store::Postgres(server) = Store::start(Backend::Postgres, REPLAYED_AT, snapshot) else { unreachable!() };
+        server.execute("postgres", &Schema::default().install_statement()).await.expect("install");
+        server.dump_schema("postgres").expect("run pg_dump")
+    };
+    let fresh = install_and_dump(None).await;
+    for (name, _) in SETS {
+        let upgraded = install_and_dump(Some(&set_directory(name).join(Backend::Postgres.snapshot_name()))).await;
+        let difference = fresh.iter().zip(&upgraded).find(|(fresh, upgraded)| fresh != upgraded);
+        assert!(fresh == upgraded, "a change since {name} has no `Upgrade`: {difference:#?}");
     }
 }
 
