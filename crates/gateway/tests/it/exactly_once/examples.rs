@@ -2,12 +2,13 @@
 
 use futures_util::FutureExt as _;
 use oncekey_testkit::{
-    Client, PostgresServer, Process, Release, TEST_TIMEOUT, TestRequest, free_address, python, python_with_oncekey,
-    wait_until,
+    Client, PostgresServer, Process, Release, TEST_TIMEOUT, TestRequest, free_address, node, python,
+    python_with_oncekey, wait_until,
 };
 
 use super::application::{Application, Example};
 use super::{Sql, order};
+use crate::command::guide_block;
 use crate::gateway::harness::{Gateway, assert_problem};
 use crate::server::postgres_url;
 
@@ -168,6 +169,33 @@ async fn at_most_once_django_route_passes_verify() {
 #[tokio::test]
 async fn express_passes_verify() {
     assert_passes_verify(Example::Express).await;
+}
+
+#[tokio::test]
+async fn books_fetch_client_confirms_the_orders_of_each_example() {
+    const ORDERS: &str = r#"
+        const headers = { "X-Account-Id": "acc-1", "Content-Type": "application/json" };
+        const [tea, cup] = ["tea", "cup"].map((sku) => [{ sku, qty: 1 }]);
+        const outcomes = [];
+        for (const [key, items] of [["a", tea], ["a", tea], ["a", cup], ["b", []]]) {
+          const body = JSON.stringify({ items, amount: 12, currency: "EUR" });
+          const { outcome, response } = await sendOnce(process.env.URL, key, { headers, body }, { patience: 30 });
+          outcomes.push(response.headers.get("Oncekey-Problem") ?? outcome);
+        }
+        console.log("outcomes:", ...outcomes);"#;
+    let program = guide_block("clients/write-a-client.md", "fetch", "js") + ORDERS;
+    for example in [Example::Express, Example::FastApi, Example::Django, Example::Axum] {
+        let database = postgres_url().await;
+        example.migrate(&database).await;
+        let application = example.start(&database).await;
+        let mut command = node().expect("Node.js");
+        command.args(["--input-type=module", "--eval", &program]);
+        let client =
+            Process::start(command.env("URL", format!("http://{}/orders", application.address))).expect("start");
+        let outcomes = client.stdout().wait_for("outcomes:").await.expect("the client should finish");
+        assert_eq!(outcomes, "outcomes: success success key-reused refused", "{example:?}");
+        assert_eq!(Sql::connect(&database).await.count("orders").await, 1, "{example:?}");
+    }
 }
 
 #[tokio::test]
