@@ -22,11 +22,10 @@ pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
 /// Returns the header value for one attempt. It is opaque to applications and marked as sensitive.
 ///
 /// The PostgreSQL function `oncekey.complete` parses it as `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`.
-/// It carries the route's recording rules so that records do not have to store them. A `request_digest`
-/// to record with the response is a further field before the proof. The proof is a
+/// It carries the route's recording rules so that records do not have to store them. The proof is a
 /// hash of the token and the other fields, so changing any field invalidates the claim.
 #[expect(clippy::missing_panics_doc, reason = "digits and header names are always a valid value")]
-pub fn encode(id: OperationId, token: Token, recording: &RecordingPolicy, request_digest: Option<&str>) -> HeaderValue {
+pub fn encode(id: OperationId, token: Token, recording: &RecordingPolicy) -> HeaderValue {
     let id = u128::from_be_bytes(*id.as_bytes());
     let mut claim = format!("{id:032x}:{}:", recording.max_response_size);
     if !recording.store_set_cookie {
@@ -36,7 +35,6 @@ pub fn encode(id: OperationId, token: Token, recording: &RecordingPolicy, reques
         let _ = write!(claim, "{name}/");
     }
     claim.push(':');
-    claim.extend(request_digest.into_iter().flat_map(|digest| [digest, ":"]));
     let proof = Sha256::new().chain_update(token.as_bytes()).chain_update(&claim).finalize();
     for byte in proof {
         let _ = write!(claim, "{byte:02x}");

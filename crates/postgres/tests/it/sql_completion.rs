@@ -50,7 +50,7 @@ fn policy() -> RecordingPolicy {
 
 /// Returns the claim's header value as an SQL literal.
 fn claim_literal(claim: &ClaimRequest) -> String {
-    format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy(), None).to_str().expect("ASCII"))
+    format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy()).to_str().expect("ASCII"))
 }
 
 /// Calls `oncekey.complete` and returns the SQLSTATE if it fails. The arguments are the claim, status,

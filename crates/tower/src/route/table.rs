@@ -21,6 +21,14 @@ pub enum RouteError {
     /// The route has `transactional = true`, but the store cannot complete records through SQL.
     #[error("route {0}: this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
     SqlCompletionUnsupported(String),
+    /// A webhook route is transactional, so a forged handshake that gets a 2xx would block the real event.
+    #[error(
+        "route {0}: a webhook route cannot be transactional, because a forgery could block the real event; verify the \
+         sender in your handler, and then call `once`, the Rust library or the SQL functions, without a webhook route; \
+         otherwise set `transactional = false` on this route (in the layer, remove `.transactional()`), and confirm \
+         each event with `Oncekey-Outcome: completed`, which is best effort"
+    )]
+    TransactionalWebhook(String),
     /// A webhook or JSON-RPC route could respond with 202, after which the client would never retry.
     #[error("route {0}: the `{1}` profile cannot use 202 as its in-progress status")]
     EarlyAcknowledgement(String, &'static str),
@@ -78,6 +86,9 @@ impl Routes {
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
         let mut table = Self { key_sources: Route::all().get_key_sources(), ..Self::default() };
         for route in routes.into_iter().map(Route::with_profile_rules) {
+            if route.is_webhook() && route.policy.transactional {
+                return Err(RouteError::TransactionalWebhook(route.name().to_owned()));
+            }
             if route.acknowledges_early() {
                 let profile = route.response_options.format().profile.name();
                 return Err(RouteError::EarlyAcknowledgement(route.name().to_owned(), profile));

@@ -30,6 +30,20 @@ fn transactional_route_rejects_settings_that_bypass_the_commit() {
 }
 
 #[test]
+fn webhook_route_cannot_be_transactional() {
+    let file = |settings| format!("store = 'postgres://db/shop'\n{settings}");
+    for (settings, line) in [
+        ("[[route]]\nprofile = 'webhook'\ntransactional = true", 4),
+        ("defaults.transactional = true\n[[route]]\nprofile = 'webhook'", 2),
+        ("defaults.profile = 'webhook'\n[[route]]\ntransactional = true", 4),
+    ] {
+        let error = load_error(&file(settings));
+        assert!(error.starts_with(&format!("oncekey.toml:{line}:")) && error.contains("verify the sender"), "{error}");
+    }
+    load_file(&file("defaults.transactional = true\n[[route]]\nprofile = 'webhook'\ntransactional = false")).unwrap();
+}
+
+#[test]
 fn invalid_combinations_are_rejected() {
     for (text, expected) in [
         (

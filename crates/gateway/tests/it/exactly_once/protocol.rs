@@ -263,8 +263,8 @@ async fn success_waits_for_a_commit_after_the_response() {
 }
 
 #[tokio::test]
-async fn webhook_is_redelivered_after_failure_but_held_after_success_without_commit() {
-    let fixture = Fixture::start(&format!("{ROUTE}profile = \"webhook\"\nrecord_timeout = \"10s\"\n")).await;
+async fn success_without_commit_is_held_even_if_unknown_outcomes_are_retried() {
+    let fixture = Fixture::start(&format!("{ROUTE}on_unknown = \"retry\"\nrecord_timeout = \"10s\"\n")).await;
     assert_eq!(fixture.gateway.send(&echo("event").header("x-test-status", "500")).await.status, 500);
     assert_problem(&fixture.gateway.send(&echo("event").header("x-test-cut", "rst")).await, 503, "not-committed");
     assert!(!fixture.try_complete("event", 1).await);
@@ -272,8 +272,6 @@ async fn webhook_is_redelivered_after_failure_but_held_after_success_without_com
     let replay = fixture.gateway.send(&echo("event")).await;
     assert_eq!(replay.status, 201);
     assert!(replay.is_replay());
-    assert!(!replay.body.is_empty(), "the sender has shown that it has the event");
-    assert!(fixture.gateway.send(&echo("event").body("other")).await.body.is_empty());
 
     // The upstream responds with 201 but never commits, which is an integration error.
     for _ in 0..2 {

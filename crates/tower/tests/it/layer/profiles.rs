@@ -3,11 +3,13 @@
 //! A *profile* is a preset for one kind of client. `webhook` has separate keys for each URL, ignores
 //! the body when it compares deliveries, and records only a 2xx that the handler confirms.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use http::{Request, Response};
 use metrics_util::debugging::DebugValue;
-use oncekey_core::Recipe;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::problem::{ProblemFormat, Profile};
+use oncekey_core::{Recipe, ScopeSource};
 use oncekey_tower::internal::Routes;
 use oncekey_tower::{ResponseOptions, Route, RouteError, ScopeExtractor};
 
@@ -123,6 +125,28 @@ async fn webhook_executes_after_any_number_of_unknown_outcomes() {
         assert!(!harness.send(event()).await.status().is_success());
     }
     assert_eq!(harness.send(event()).await.status(), 200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejected_forgery_blocks_the_event_only_without_the_profile() {
+    let homemade = Route::post("/hooks/{name}").scope(ScopeSource::Path.into());
+    for (route, status) in [(webhook(), 200), (homemade, 409)] {
+        let is_forgery = AtomicBool::new(true);
+        let handler = move || respond(if is_forgery.swap(false, Ordering::Relaxed) { 400 } else { 200 });
+        let route = route.key_from(["json:/id".parse().unwrap()]);
+        let harness = Setup::with_route(route).start(Upstream::respond_with(handler)).await;
+        assert_eq!(harness.send(delivery("/hooks/a", r#"{"id":"evt_1"}"#)).await.status(), 400);
+        for _ in 0..2 {
+            assert_eq!(harness.send(delivery("/hooks/a", r#"{"id":"evt_1","paid":true}"#)).await.status(), status);
+        }
+    }
+}
+
+#[test]
+fn webhook_cannot_be_transactional() {
+    for route in [webhook().transactional(), Route::post("/hooks").transactional().profile(Profile::Webhook)] {
+        assert!(matches!(Routes::new(vec![route]), Err(RouteError::TransactionalWebhook(_))));
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -239,7 +239,7 @@ impl Connection {
     ) -> bool {
         let transaction = |store: StoreHandle, network: SharedNetwork| async move {
             let Some(RecordSnapshot { record, .. }) = store.get(attempt.id).await? else { return Ok(false) };
-            let claim = claim_header::encode(attempt.id, record.token, &attempt.policy.recording, None);
+            let claim = claim_header::encode(attempt.id, record.token, &attempt.policy.recording);
             if record.state != State::Processing || attempt.claim_header() != Some(claim) {
                 return Ok(false);
             }
