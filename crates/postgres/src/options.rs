@@ -265,6 +265,14 @@ mod tests {
     }
 
     #[test]
+    fn system_roots_are_refused_with_a_mode_that_ignores_them() {
+        for mode in ["prefer", "allow", "disable"] {
+            let error = PostgresOptions::from_url(&format!("postgres://h/d?sslmode={mode}&sslrootcert=system"));
+            assert!(error.is_err_and(|error| error.to_string().contains("use sslmode=verify-full")), "{mode}");
+        }
+    }
+
+    #[test]
     fn parameters_mean_the_same_as_in_libpq() {
         for (url, location) in [
             ("postgres://h/d?port=6432", "postgres://h:6432/d"),

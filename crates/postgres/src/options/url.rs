@@ -114,6 +114,11 @@ fn take_tls(parameters: &mut Parameters<'_>, is_socket: bool) -> Result<(SslMode
         (Some("verify-full"), _)
         | (Some("verify-ca"), None)
         | (None | Some("require" | "verify-ca"), Some("system")) => (SslMode::Require, Verification::Host),
+        (Some(weak @ ("prefer" | "allow" | "disable")), Some("system")) => {
+            return Err(UrlError(format!(
+                "sslrootcert=system asks for a verified server, but sslmode={weak} accepts any; use sslmode=verify-full"
+            )));
+        }
         (Some("verify-ca"), _) | (Some("require"), Some(_)) => (SslMode::Require, Verification::Authority),
         (Some("require"), None) => (SslMode::Require, Verification::Disabled),
         (None | Some("prefer" | "allow"), _) => (SslMode::Prefer, Verification::Disabled),

@@ -6,7 +6,7 @@ use std::process::Command;
 use oncekey_testkit::tls::TestCa;
 use oncekey_testkit::{CountingUpstream, PostgresServer, RedisRelease, RedisServer, Release, TempDir, scratch_dir};
 
-use super::harness::{Gateway, order};
+use super::harness::{Gateway, order, serve_in};
 use crate::command::{oncekey, stderr};
 
 /// A directory with `NAME.pem` and `NAME.key` for four certificates.
@@ -92,6 +92,20 @@ async fn postgres_accepts_client_certificate_and_url_from_environment() {
     let environment = [("DATABASE_URL", &*url), ("PGPASSWORD", "secret"), ("PGSSLCERT", &cert), ("PGSSLKEY", &key)];
     let gateway = Gateway::on_store_with_env(&environment, "env:DATABASE_URL", &upstream.url(), "").await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
+}
+
+#[test]
+fn system_roots_with_a_weak_sslmode_exit_64() {
+    let directory = scratch_dir().expect("create directory");
+    for (parameters, environment) in [
+        ("sslmode=prefer&sslrootcert=system", None),
+        ("sslmode=disable", Some(("PGSSLROOTCERT", "system"))),
+        ("sslrootcert=system", Some(("PGSSLMODE", "allow"))),
+    ] {
+        let store = format!("postgres://127.0.0.1:9/shop?{parameters}");
+        let output = serve_in(directory.path(), "", &["--store", &store], environment.as_slice());
+        assert!(output.status.code() == Some(64) && stderr(&output).contains("sslmode=verify-full"), "{output:?}");
+    }
 }
 
 #[test]
