@@ -2,7 +2,7 @@
 
 use oncekey_testkit::docs::samples;
 
-use super::load_file;
+use super::{load_file, warnings};
 
 /// The settings of the README's command.
 const README_SETUP: &str = "[defaults]\nscope = ['authorization']\n";
@@ -28,6 +28,15 @@ fn pasted_routes_leave_other_paths_protected() {
             let (top, routes) = recipe.code.split_at(recipe.code.find("[[route]]").unwrap());
             assert_eq!(route_of_other_paths(&[top, setup, routes].concat()).as_ref(), Some(&before), "{recipe:?}");
         }
+    }
+}
+
+#[test]
+fn no_sample_trusts_a_header_from_the_network() {
+    let trusts_header = |file: &str| warnings(file).contains("are not authenticated");
+    assert!(trusts_header("listen = '0.0.0.0:8080'\ndefaults.scope = ['header:X-Account-Id']"));
+    for sample in samples().iter().filter(|sample| sample.language == "toml" && sample.code.contains("scope =")) {
+        assert!(!trusts_header(&sample.code), "{sample:?}");
     }
 }
 

@@ -90,12 +90,18 @@ fn setting_schema(setting: &Setting) -> Json {
         text.remove(text[..middle].rfind('[').unwrap());
     }
     schema["description"] = format!("{text}\n\nAllowed: {}.", allowed_markdown(setting)).into();
-    if setting.has_default {
+    if shows_default(setting) {
         schema["default"] = json!(setting.example);
-    } else {
+    } else if !setting.has_default {
         schema["examples"] = json!([setting.example]);
     }
     schema
+}
+
+/// Hides the built-in scope, which only `explain` and searches for a record use. It is an unauthenticated header, so a
+/// reader or an editor that copied it would let strangers read responses.
+fn shows_default(setting: &Setting) -> bool {
+    setting.has_default && setting.name != "scope"
 }
 
 /// Returns the comment above the setting's first line in `defaults.toml`.
@@ -130,7 +136,7 @@ fn generate_reference() -> String {
         };
         assert!(missing.remove(name), "{name} is not a setting, or has two rows");
         let setting = SETTINGS.iter().find(|setting| setting.name == name).unwrap();
-        let default = if setting.has_default { format!("`{}`", setting.example) } else { "unset".to_owned() };
+        let default = if shows_default(setting) { format!("`{}`", setting.example) } else { "unset".to_owned() };
         format!("| `{name}` | {default} | {} | {} |\n", allowed_markdown(setting), description(setting))
     };
     let page = read(REFERENCE).lines().map(rewrite).collect();
