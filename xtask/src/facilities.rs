@@ -16,8 +16,11 @@ pub(crate) struct Facility {
 }
 
 /// The Rust tests read `/proc`, and change the limits of other processes.
-pub(crate) const LINUX: Facility =
-    Facility { reason: "they need Linux", steps: &["clippy", "tests", "doctests", "doc", "features"], tests: &[] };
+pub(crate) const LINUX: Facility = Facility {
+    reason: "they need Linux",
+    steps: &["clippy", "tests", "doctests", "threads", "doc", "features"],
+    tests: &[],
+};
 
 pub(crate) const PRIVATE_MOUNTS: Facility = Facility {
     reason: "this user cannot mount a file system in a private namespace (see \"Tests that are not run\" in \
