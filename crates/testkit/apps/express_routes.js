@@ -14,6 +14,9 @@ app.post(["/approve", "/reject"], express.json({ verify }), protect(created));
 app.post("/scopes/async", once(transaction, async (request) => accountOf(request), created));
 app.post("/scopes/object", once(transaction, (request) => ({ id: accountOf(request) }), created));
 
+const refreshSession = (request, response, next) => (response.append("Set-Cookie", "session=1"), next());
+app.post("/cookies", refreshSession, protect(() => new Response("", { headers: { "Set-Cookie": "cart=2" } })));
+
 const parsers = {
   raw: express.raw({ type: "*/*", verify }),
   text: express.text({ verify }),
