@@ -37,6 +37,7 @@ const handlers = {
     const [status, outcome] = request.get("X-Status").split("-");
     return new Response(null, { status: Number(status), headers: outcome && { "Oncekey-Outcome": outcome } });
   },
+  savepoint: (request, tx) => tx.query("SAVEPOINT part").then(() => tx.query("ROLLBACK TO part")).then(created),
   binary: () => new Response(Buffer.from([0, 255, 92, 10])),
   "express-style": (request, response) => response.status(201).json({}),
   "no-response": () => ({ status: 201 }),
@@ -50,6 +51,11 @@ const handlers = {
     lateWrite = insert(tx).then(() => insert(tx));
     return Promise.all([lateWrite, Promise.reject(new Error("out of stock"))]);
   },
+  async "own-transaction"(request, tx) {
+    await tx.query({ text: "begin" }).finally(() => tx.query("ROLLBACK")).catch(() => {});
+    return insert(tx).then(created, () => new Response("", { status: 400 }));
+  },
+  "script-that-commits": (request, tx) => tx.query("SELECT; COMMIT").catch(() => insert(tx)).then(created),
   async "whole-pool"() {
     const results = await Promise.allSettled(Array.from({ length: pool.options.max }, () => pool.connect()));
     results.forEach((result) => result.value?.release());
