@@ -10,6 +10,7 @@ mod leases;
 mod operations;
 mod resumable;
 mod unknown;
+mod webhooks;
 
 use tokio_postgres::Row;
 use tokio_postgres::error::{DbError, SqlState};
