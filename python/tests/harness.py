@@ -208,6 +208,13 @@ class Route:
     def post(self, key: str, steps: str, query: str = "", **headers: str | None) -> httpx.Response:
         return self.server.post(self.path + query, key, steps, **headers)
 
+    def retry_if_fastapi(self, waiter: httpx.Response) -> httpx.Response:
+        """Returns the response that a waiter's handler gives once its key is free. In FastAPI, that takes a retry."""
+        if self.server.kind in ("gunicorn", "uvicorn"):
+            return waiter
+        assert problem(waiter) == (503, "not-committed")
+        return self.server.client.send(waiter.request)
+
     def send(self, key: str, steps: str, extra_head: str = "", missing: int = 0) -> socket.socket:
         """Sends a request, without its last `missing` bytes and without reading its response."""
         body = json.dumps({"tag": key, "steps": steps})

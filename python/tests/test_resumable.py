@@ -143,7 +143,7 @@ def test_waiter_goes_on_where_a_failed_attempt_stopped(route: Route) -> None:
         wait_for_handler()
         second = in_background(route.post, key, steps)
         wait_until("the waiter", lambda: route.server.metric("oncekey_waiters") == 1)
-    assert problem(first.result()) == problem(second.result()) == (502, None)
+    assert problem(first.result()) == problem(route.retry_if_fastapi(second.result())) == (502, None)
     assert len(route.database.entries(key)) == 2
 
 

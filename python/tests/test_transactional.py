@@ -118,7 +118,7 @@ def test_waiter_with_another_request_executes_after_a_rollback(transactional: Ro
         wait_for_handler()
         second = in_background(transactional.post, key, "insert second")
         wait_until("the waiter", lambda: transactional.server.metric("oncekey_waiters") == 1)
-    assert (first.result().status_code, second.result().status_code) == (500, 201)
+    assert (first.result().status_code, transactional.retry_if_fastapi(second.result()).status_code) == (500, 201)
     assert transactional.database.entries(key) == ["second"]
 
 
@@ -128,6 +128,8 @@ def test_concurrent_rejections_have_one_outcome(transactional: Route) -> None:
         key = unique()
         requests = [in_background(transactional.post, key, "insert a, raise 409") for _ in range(6)]
         responses = [request.result() for request in requests]
+        # On a busy machine, the record can come too late for a waiter's second look.
+        responses = [transactional.retry_if_fastapi(each) if each.status_code == 503 else each for each in responses]
         assert len({(response.status_code, response.content) for response in responses}) == 1
         assert sum(not is_replay(response) for response in responses) == 1
 

@@ -42,7 +42,9 @@ const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djang
 pub(crate) fn build() -> Result {
     tools::install_pgbouncer()?;
     thread::scope(|scope| -> Result {
-        let downloads = scope.spawn(|| tools::install_for_python().map_err(|error| error.to_string()));
+        // Node.js runs the book's fetch client.
+        let install = || tools::install_node().and_then(|_| tools::install_for_python());
+        let downloads = scope.spawn(move || install().map_err(|error| error.to_string()));
         let packages = ["--package", "oncekey-python", "--package", "oncekey-testkit"];
         run(cargo().args(["build", "--locked", "--lib", "--bins"]).args(packages))?;
         Ok(downloads.join().map_err(|_| "the installation panicked")??)

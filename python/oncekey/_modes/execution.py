@@ -3,8 +3,8 @@
 A framework integration drives an `Execution`:
 
 1. Once the caller is authenticated, it calls `start`. If that returns True, the handler runs.
-2. Otherwise it calls `decide`, which waits if the request is a duplicate of a running one. The result is the
-   response to send, or None if the key has become free. It then returns to step 1.
+2. Otherwise it asks for the response to send, which may mean waiting for a running request with the same key. Django
+   calls `decide`, and returns to step 1 if the key has become free. FastAPI calls `decide_without_running`.
 3. It passes the handler's response, and how the handler ended, to `finish`.
 """
 
@@ -40,6 +40,12 @@ _PROBLEM_OUTCOMES = {
 
 # A handler cannot send these to the client.
 _RESERVED_HEADERS = frozenset({b"idempotent-replayed", b"oncekey-operation-id", b"oncekey-outcome", b"oncekey-problem"})
+
+# How long it usually takes at most to record an error after its rollback. If it takes longer, a duplicate that cannot
+# run the handler must retry to get that error.
+_RECORDING_SECONDS = 0.1
+
+_DID_NOT_RUN = "This request did not run. Another attempt may have taken effect, or still may; retry with the same key."
 
 
 class State(Enum):
@@ -125,11 +131,6 @@ class Execution(ABC):
             _metrics.executions_in_flight.add(1)
         return True
 
-    def _undo_start(self) -> None:
-        """Goes back to before `start`, for a request with a key whose handler must not run after all."""
-        self.state, self._operation = State.UNCLAIMED, None
-        _metrics.executions_in_flight.add(-1)
-
     def operation(self) -> Operation:
         """Returns what `current_operation` should return to the handler."""
         return self._operation or unrecorded_operation(self.attempt)
@@ -138,7 +139,7 @@ class Execution(ABC):
         """Returns the response for a request that must not run, or None if its key has become free.
 
         A duplicate waits for at most `duplicate_wait`, 10 seconds by default. It also stops waiting once a leased claim
-        is that old. On a resumable route, a waiting duplicate may run if the other attempt ends as unknown.
+        is that old. On a resumable route, the key also counts as free if the other attempt ends as unknown.
 
         A different request with the same key gets `key-reused`. It gets that at once, except from an in-transaction
         claim, whose fingerprint is not visible until the commit.
@@ -150,6 +151,19 @@ class Execution(ABC):
             return await self._decide_from(self._refusal, is_disconnected)
         except ProblemError as problem:
             return self.reject(problem)
+
+    async def decide_without_running(self, is_disconnected: Callable[[], bool]) -> Response:
+        """Like `decide`, but asks the client to retry if the key has become free."""
+        try:
+            while (reply := await self.decide(is_disconnected)) is None:
+                # Look once more, because a final error frees the key between its rollback and its record.
+                await self.store.sleep(_RECORDING_SECONDS)
+                self._refusal = await self._look_up()
+                if self._refusal.result == "free":
+                    raise ProblemError("not-committed", _DID_NOT_RUN)
+        except ProblemError as problem:
+            return self.reject(problem)
+        return reply
 
     async def finish(self, response: Response | None, ending: Ending) -> Response | None:
         """Ends a running execution. Returns a response to send instead of the handler's, if there is one."""
@@ -219,7 +233,6 @@ class Execution(ABC):
 
         Returns None if the request runs unprotected. Raises `ProblemError` if its key, scope or body is not acceptable.
         """
-        self._identity = None
         if not self.settings.enabled:
             return None
         parsed = self._parse() if self.request.may_have_key(self.settings) else None

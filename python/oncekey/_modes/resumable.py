@@ -25,7 +25,7 @@ class ResumableExecution(AtMostOnceExecution):
         return found
 
     async def _look_up(self) -> Found:
-        """Reports an unknown operation as free, so that we try to resume it."""
+        """Reports an unknown operation as free, because the next claim may resume it."""
         found = await super()._look_up()
         return Found("free") if found.result == "unknown" else found
 
