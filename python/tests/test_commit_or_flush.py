@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterator
 from concurrent.futures import Future
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import partial
 from typing import Annotated, Any
 from unittest import mock
@@ -572,3 +573,55 @@ def test_code_around_a_failed_handler_really_commits(shop: Shop, place: str) -> 
     shop.app.add_exception_handler(LookupError, on_exception)
     shop.serve(handler, *dependencies.get(place, ()))
     assert (shop.post().status_code, shop.orders(), shop.balance()) == (409, [], 999)
+
+
+@pytest.mark.parametrize("place", ["outside", "route", "once", "step"])
+def test_then_gets_the_context_variables_of_its_call(shop: Shop, place: str) -> None:
+    tenant, seen = ContextVar("tenant"), []
+
+    def note() -> None:
+        seen.append(tenant.get("unset"))
+
+    async def note_after_a_pause() -> None:
+        await asyncio.sleep(0.001)
+        note()
+
+    def work(db: Session) -> None:
+        for then in (note, note_after_a_pause if shop.is_async else note):
+            commit(db, then=then)
+            token = tenant.set("acme")
+            commit(db, then=then)
+            tenant.reset(token)
+        tenant.set("later")
+
+    if place == "step":
+        shop.serve(partial(step, work=work), Depends(shop.idempotency.resumable()))
+    elif place == "route":
+        shop.serve(work)
+    else:
+        shop.serve(partial(once, work=work) if place == "once" else work, Depends(shop.idempotency.exempt))
+    assert (shop.post().status_code, seen) == (200, ["unset", "acme"] * 2)
+
+
+@only_async
+def test_asynchronous_then_keeps_its_task_and_can_time_out(shop: Shop) -> None:
+    """In another task, an `async_scoped_session` would open another session."""
+    tenant, seen = ContextVar("tenant"), []
+
+    async def then() -> None:
+        token = tenant.set("own")
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0.001):
+                await asyncio.Event().wait()
+        tenant.reset(token)
+        seen.append((asyncio.current_task(), tenant.get()))
+
+    def handler(db: Session) -> None:
+        seen.append((asyncio.current_task(), "acme"))
+        tenant.set("acme")
+        commit(db, then=then)
+        tenant.set("later")
+
+    shop.serve(handler)
+    shop.post().raise_for_status()
+    assert seen[1] == seen[0]
