@@ -12,6 +12,9 @@ _REFUSALS = ("55000", "42501")
 def install_schema(database: object, *, schema: str = "oncekey") -> None:
     """Creates or upgrades oncekey's tables and functions. Several processes can call it at once.
 
+    Call it in every deployment, and not from a migration, which runs only once. If an upgrade cannot lock oncekey's
+    tables in about 40 seconds, it changes nothing, and raises the driver's error.
+
     `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. If it has a transaction
     open, the schema commits with that. Raises `ConfigurationError` if it is not PostgreSQL, if the schema no longer
     supports this release, if the role lacks a privilege, or if another role that is no superuser controls the schema.
