@@ -15,9 +15,10 @@ import pytest
 from celery import Celery
 from examples import cut_connections, holding, kill
 from harness import PACKAGE, Database, wait_until
+from sessions import Base
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.exc import OperationalError
-from test_guides import CONSUMERS, samples
+from test_guides import CONSUMERS, DOCS, samples
 
 import oncekey
 
@@ -73,11 +74,20 @@ class Worker:
 
 @contextmanager
 def start_worker(
-    database: Database, directory: Path, *, without: str | None = None, extra_code: str = ""
+    database: Database,
+    directory: Path,
+    *,
+    without: str | None = None,
+    extra_code: str = "",
+    errors: str = "sqlalchemy.exc",
 ) -> Iterator[Worker]:
-    """`without` names an option of the task that is left out. `extra_code` is added to the end of `tasks.py`."""
+    """Starts the guide's `tasks.py`, with `extra_code` at its end.
+
+    `without` names an option or an error that is left out. `errors` is the module from which the errors are imported.
+    """
     (sample,) = samples(CONSUMERS, "A queue consumer")
-    lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}=")]
+    sample = sample.replace("sqlalchemy.exc", errors).replace("pool_recycle=60", "pool_recycle=2")
+    lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}")]
     (directory / "tasks.py").write_text("\n".join([*lines, extra_code]))
     (directory / "settings.py").write_text(CELERY_SETTINGS)
     database.execute("CREATE TABLE invoices (id serial PRIMARY KEY, order_id int NOT NULL, cents int NOT NULL)")
@@ -193,13 +203,88 @@ def test_connection_that_ends_after_the_last_write_raises_what_the_task_retries(
         oncekey.once(engine, end_connection, scope="billing", key=7)
 
 
-def test_task_outlasts_an_outage_of_the_database(worker: Worker) -> None:
-    server = Database("postgres", worker.database.address)
-    server.execute(f"ALTER DATABASE {worker.database.name} ALLOW_CONNECTIONS false")
-    task = worker.bill(7)
-    worker.wait_for_log(f"[{task}] retry", times=5)  # More than Celery's default allows
-    server.execute(f"ALTER DATABASE {worker.database.name} ALLOW_CONNECTIONS true")
-    assert (worker.result(task), worker.invoices()) == (1, [(1, 7)])
+# Makes the task use Django's connection. Celery's support for Django closes that connection around each task.
+USE_DJANGO = """
+from celery.signals import task_prerun
+from django.conf import settings
+from django.db import close_old_connections, connection
+
+address = {"NAME": engine.url.database, "USER": engine.url.username, "HOST": engine.url.host, "PORT": engine.url.port}
+settings.configure(DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", **address}})
+task_prerun.connect(close_old_connections)
+engine = connection
+
+def save_invoice(db, order_id, cents):
+    with db.cursor() as cursor:
+        cursor.execute("INSERT INTO invoices (order_id, cents) VALUES (%s, %s) RETURNING id", [order_id, cents])
+        return cursor.fetchone()[0]
+"""
+
+
+@contextmanager
+def outage(database: Database, kind: str) -> Iterator[None]:
+    server, alter = Database("postgres", database.address), f"ALTER DATABASE {database.name}"
+    place, begin, end = {
+        "refused": (server, f"{alter} ALLOW_CONNECTIONS false", f"{alter} ALLOW_CONNECTIONS true"),
+        "read-only": (server, f"{alter} SET default_transaction_read_only = on", f"{alter} RESET ALL"),
+        "no schema": (database, "ALTER SCHEMA oncekey RENAME TO away", "ALTER SCHEMA away RENAME TO oncekey"),
+    }[kind]
+    place.execute(begin)
+    yield
+    place.execute(end)
+
+
+@pytest.mark.parametrize("options", [{}, {"extra_code": USE_DJANGO, "errors": "django.db"}], ids=["engine", "django"])
+@pytest.mark.parametrize("kind", ["refused", "read-only", "no schema"])
+def test_tasks_outlast_an_outage_of_the_database(database: Database, tmp_path: Path, kind: str, options: Any) -> None:
+    with start_worker(database, tmp_path, **options) as worker:
+        with outage(database, kind):
+            tasks = [worker.bill(order_id) for order_id in (7, 8)]
+            worker.wait_for_log(f"[{tasks[-1]}] retry", times=5)  # More than Celery's default allows
+        assert sorted(zip(map(worker.result, tasks), (7, 8), strict=True)) == worker.invoices()
+
+
+@pytest.mark.parametrize(
+    ("kind", "mistake"), [("read-only", {"without": "InternalError"}), ("refused", {"extra_code": USE_DJANGO})]
+)
+def test_outage_loses_the_invoice_with_other_errors_than_the_guides(
+    database: Database, tmp_path: Path, kind: str, mistake: Any
+) -> None:
+    with start_worker(database, tmp_path, **mistake) as worker, outage(database, kind):
+        worker.wait_for_log(f"[{worker.bill(7)}] raised unexpected")
+    assert worker.invoices() == []
+
+
+@pytest.mark.parametrize(("follows_guide", "expected"), [(True, [1, 1, 1]), (False, [1, 0, 0])])
+def test_records_must_be_emptied_with_the_tables(database: Database, follows_guide: bool, expected: list[int]) -> None:
+    (truncate,) = re.findall(r"```sql\n(.*?)```", CONSUMERS.read_text(), flags=re.DOTALL)
+    engine, counts = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool), []
+    for _ in range(3):
+        Base.metadata.create_all(engine)
+        oncekey.once(engine, lambda db: db.scalar(text("INSERT INTO orders VALUES (1) RETURNING id")), scope="a", key=1)
+        counts.append(database.count("orders"))
+        Base.metadata.drop_all(engine)
+        if follows_guide:
+            database.execute(truncate)
+    assert counts == expected
+
+
+def test_records_of_joined_calls_are_deleted_only_by_the_guides_job(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("oncekey._once.api._next_sweep", {})  # Make a sweep due, whatever earlier tests have done.
+    claims = "generate_series(1, 1001) AS n, oncekey.claim('a', n::text, sha256(''))"
+    database.execute(f"SELECT oncekey.complete_text(claim, 200, '{{}}', '1') FROM {claims}")
+    database.execute("UPDATE oncekey.idempotency_keys SET expires_at = now()")
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    with engine.begin() as db:
+        oncekey.once(db, lambda db: 1, scope="billing", key=7, join=True)
+    assert database.count("oncekey.idempotency_keys") == 1002
+
+    names: dict[str, Any] = {"engine": engine, "text": text}
+    exec(samples(DOCS / "python/production.md", "Background work")[0], names)
+    names["delete_expired_records"]()
+    assert database.execute("SELECT scope FROM oncekey.idempotency_keys") == [("[once] billing",)]
 
 
 def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:

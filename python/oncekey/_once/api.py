@@ -68,7 +68,8 @@ class OnceOptions(TypedDict, total=False):
     max_waiters_total: int
     """The most duplicates that may wait in a process. The default is 256."""
     sweep_interval: timedelta | None
-    """How often a finished call also deletes expired records. The default is 30 seconds. None means never."""
+    """How often a finished call also deletes expired records. The default is 30 seconds. None means never.
+    A call inside another transaction or a protected route never sweeps."""
 
 
 def once(
