@@ -59,10 +59,10 @@ class Execution(ABC):
 
     state = State.UNCLAIMED
     attempt: Attempt | None = None  # Only a running resumable route has one.
+    refusal: Found | ProblemError | None = None  # Why the handler must not run.
 
     _identity: Identity | None = None  # None if the request has no key.
     _operation: Operation | None = None  # None unless this request or a gateway has the claim.
-    _refusal: Found | ProblemError | None = None  # Why the handler must not run.
     _wait: Wait | None = None
     _claimed_at = 0.0
     _claim_seconds = 0.0
@@ -115,10 +115,10 @@ class Execution(ABC):
         started = time.perf_counter()
         self.store.was_active = True
         try:
-            self._refusal = await self._claim(scope, connection)
+            self.refusal = await self._claim(scope, connection)
         except ProblemError as problem:
-            self._refusal = problem
-        if self._refusal is not None:
+            self.refusal = problem
+        if self.refusal is not None:
             return False
         self.state = State.RUNNING
         if self.settings.mode is Mode.RESUMABLE:
@@ -144,11 +144,11 @@ class Execution(ABC):
         A different request with the same key gets `key-reused`. It gets that at once, except from an in-transaction
         claim, whose fingerprint is not visible until the commit.
         """
-        assert self._refusal is not None
+        assert self.refusal is not None
         try:
-            if isinstance(self._refusal, ProblemError):
-                raise self._refusal
-            return await self._decide_from(self._refusal, is_disconnected)
+            if isinstance(self.refusal, ProblemError):
+                raise self.refusal
+            return await self._decide_from(self.refusal, is_disconnected)
         except ProblemError as problem:
             return self.reject(problem)
 
@@ -158,8 +158,8 @@ class Execution(ABC):
             while (reply := await self.decide(is_disconnected)) is None:
                 # Look once more, because a final error frees the key between its rollback and its record.
                 await self.store.sleep(_RECORDING_SECONDS)
-                self._refusal = await self._look_up()
-                if self._refusal.result == "free":
+                self.refusal = await self._look_up()
+                if self.refusal.result == "free":
                     raise ProblemError("not-committed", _DID_NOT_RUN)
         except ProblemError as problem:
             return self.reject(problem)
