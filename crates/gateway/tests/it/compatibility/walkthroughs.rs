@@ -24,9 +24,10 @@ async fn postgres_setup_leads_to_exactly_once() {
     ))
     .await;
 
-    // The first block creates the gateway's role. All others need the tables that the gateway creates.
-    let mut blocks = docs::samples().into_iter().filter(|sample| sample.is_in_guide() && sample.language == "sql");
-    server.execute("shop", &blocks.next().unwrap().code).await.unwrap();
+    // One block creates the gateway's role. All others need the tables that the gateway creates.
+    let blocks = docs::samples().into_iter().filter(|sample| sample.is_in_guide() && sample.language == "sql");
+    let (setup, blocks): (Vec<_>, Vec<_>) = blocks.partition(|block| block.code.contains("GRANT pg_monitor"));
+    server.execute("shop", &setup[0].code).await.unwrap();
     let settings = example("gateway/protect-an-api", "Write the configuration", "toml");
     let mut gateway = Gateway::on_store(&url("oncekey"), &upstream, &settings).await;
     for block in blocks {

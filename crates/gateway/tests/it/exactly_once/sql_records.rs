@@ -3,7 +3,7 @@
 use oncekey_testkit::scratch_dir;
 
 use super::Sql;
-use crate::command::{assert_failure, run, stdout};
+use crate::command::{assert_failure, guide_block, run, stdout};
 use crate::server::postgres_url;
 
 const CLAIM: &str = "oncekey.claim('acc-1', 'order-1', sha256('order'), route => '/orders')";
@@ -30,6 +30,19 @@ async fn records_can_be_listed_shown_copied_and_purged() {
     assert_eq!(copy.count(&format!("{CLAIM} WHERE result = 'completed' AND body = 'the order'")).await, 1);
     succeed(&destination, &["records", "purge", "--scope", "acc-1", "--key", "order-1", "--yes"]);
     assert_eq!(copy.count("oncekey.idempotency_keys").await, 0);
+}
+
+#[tokio::test]
+async fn guides_command_purges_the_record_of_a_consumer() {
+    let (store, sql) = migrated().await;
+    let claim = "oncekey.claim('[once] billing', '7', sha256(''))";
+    sql.execute(&format!("SELECT oncekey.complete_text(claim, 200, '{{}}', '1') FROM {claim}")).await;
+    let command = guide_block("operations/admin.md", "Records of the libraries", "sh");
+    for (command, left) in [(command.replace("[once] ", ""), 1), (command, 0)] {
+        let words = shlex::split(&command.replace("$DATABASE_URL", &store)).expect("a command");
+        run(&words[1..].iter().map(String::as_str).chain(["--yes"]).collect::<Vec<_>>());
+        assert_eq!(sql.count("oncekey.idempotency_keys").await, left, "{command}");
+    }
 }
 
 #[tokio::test]
