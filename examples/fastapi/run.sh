@@ -69,7 +69,8 @@ if $has_gateway; then
         CREATE ROLE shop LOGIN;
         GRANT CREATE ON SCHEMA public TO shop;
         GRANT USAGE ON SCHEMA oncekey TO shop;
-        GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO shop"
+        GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO shop;
+        ALTER DEFAULT PRIVILEGES IN SCHEMA oncekey GRANT EXECUTE ON FUNCTIONS TO shop"
 
     serve DATABASE_URL="postgres://shop@$database" GATEWAY_URL="http://127.0.0.1:$PORT" PORT="$APP_PORT" &
     until (: <"/dev/tcp/127.0.0.1/$APP_PORT") 2>/dev/null; do

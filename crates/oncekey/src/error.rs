@@ -48,8 +48,8 @@ pub enum Error {
 pub enum UsageKind {
     /// The schema is missing, or older than the library.
     #[error(
-        "oncekey's schema is missing or outdated; call `Once::install` at startup, or put the statement from \
-         `Once::install_sql` in a migration"
+        "oncekey's schema is missing or outdated; call `Once::install` in every deployment, or copy the text of \
+         `Once::install_sql` into a new migration; see oncekey's documentation, docs/upgrade.md"
     )]
     NotInstalled,
     /// The schema needs a newer library.
@@ -58,7 +58,8 @@ pub enum UsageKind {
     /// The pool's role lacks a privilege.
     #[error(
         "the application's role cannot call oncekey's functions; as their owner, run `GRANT USAGE ON SCHEMA \
-         oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>`"
+         oncekey TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO <role>; \
+         ALTER DEFAULT PRIVILEGES IN SCHEMA oncekey GRANT EXECUTE ON FUNCTIONS TO <role>`"
     )]
     NotGranted,
     /// A record or a function in the schema is damaged.

@@ -4,7 +4,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey::{IsolationLevel, Once};
+use oncekey::{IsolationLevel, Once, UsageKind};
+use oncekey_core::sql::{Schema, Upgrade, VERSION};
+use oncekey_testkit::docs;
 use sqlx::PgPool;
 
 use crate::fixture::{Driver as _, Log, Shop, post};
@@ -59,6 +61,37 @@ async fn role_needs_only_the_grants_that_the_error_names() {
     once.install().await.unwrap();
     assert_eq!(send(&once, "k", "insert a").await.summary(), "201");
     assert_eq!(send(&once, "k", "insert a").await.summary(), "201 replay");
+}
+
+/// `_record` runs with the application's privileges, so a running process needs the right to call its new helpers.
+#[tokio::test]
+async fn documented_grants_cover_the_functions_of_a_later_release() {
+    let statements = "CREATE FUNCTION oncekey._added() RETURNS boolean RETURN true; \
+        REVOKE ALL ON FUNCTION oncekey._added FROM PUBLIC;";
+    let next_release = Schema::default()
+        .install_statement_with(&[Upgrade { statements, oldest_supported_version: VERSION }])
+        .replace("CLOSE reservation;", "CLOSE reservation; PERFORM oncekey._added();");
+
+    let in_error = UsageKind::NotGranted.to_string().split('`').nth(1).unwrap().replace("<role>", "shop");
+    let control = in_error.split("ALTER DEFAULT").next().unwrap().to_owned();
+    let in_book = docs::samples().into_iter().map(|sample| sample.code).filter(|code| code.contains("ALL FUNCTIONS"));
+    let cases: Vec<_> = in_book.map(|grants| (grants, 201)).chain([(in_error, 201), (control, 500)]).collect();
+    assert!(cases.len() > 2, "the book has no grant");
+
+    for (grants, status) in cases {
+        let shop = Shop::open().await;
+        let role = format!("role_{}", shop.name);
+        shop.execute(&format!(
+            "CREATE ROLE {role} LOGIN; GRANT ALL ON entries, entries_id_seq, oncekey.idempotency_claims TO {role};
+             GRANT SELECT, INSERT ON oncekey.idempotency_keys TO {role}"
+        ))
+        .await;
+        shop.execute(&grants.replace("shop", &role)).await;
+        let once = Once::new(PgPool::pool(&shop.url().replace("postgres@", &format!("{role}@")), 1).await);
+        assert_eq!(send(&once, "before", "insert a").await.status, 201);
+        shop.execute(&next_release).await;
+        assert_eq!(send(&once, "after", "insert a").await.status, status, "{grants}");
+    }
 }
 
 #[tokio::test]
