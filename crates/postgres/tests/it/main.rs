@@ -14,6 +14,7 @@ mod sql_interface;
 mod standbys;
 mod tls;
 mod transitions;
+mod upgrade_locks;
 
 mod postgres_15 {
     use crate::fixture::direct_15;
