@@ -196,7 +196,7 @@ impl Code {
             Self::BodyTooLarge => "Request body too large",
             Self::ResponseNotStored => "Response not stored",
             Self::UpstreamUnreachable => "Upstream unreachable",
-            Self::NotCommitted => "Transaction not committed",
+            Self::NotCommitted => "Attempt not completed",
             Self::OutcomeUnknown => "Outcome unknown",
             Self::StoreUnavailable => "Store unavailable",
             Self::AuthUnavailable => "Authentication unavailable",
