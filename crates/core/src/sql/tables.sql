@@ -45,13 +45,21 @@ CREATE TABLE oncekey.idempotency_keys (
     replays BIGINT,
     attempts INTEGER NOT NULL,
     response_status SMALLINT,
-    -- Whether the current attempt commits through `oncekey.complete`, together with the application's writes.
+    -- Whether the response commits together with the application's writes. The meaning depends on the kind of claim:
+    --
+    -- - For an in-transaction claim, or a claim on a gateway's transactional route, it is true from the start.
+    -- - For a leased claim, it is false while the work runs. It becomes true only if `oncekey.complete` or
+    --   `oncekey.finish` records a 5xx in a transaction that has already written. `oncekey.resolve` then refuses the
+    --   outcome `failed`, because a retry would repeat those writes.
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
     state TEXT COLLATE "C" NOT NULL,
-    -- The token identifies the current claim, and every later write checks it. The owner is the node that made the
-    -- claim, or 16 zero bytes if an application made it with `oncekey.claim`.
+    -- Identifies the current claim. The holder of a leased claim or of a gateway's claim needs it to record an outcome,
+    -- so an attempt that has been replaced cannot overwrite its successor. Other writes do not check it. For example,
+    -- only its own transaction can see an in-transaction claim, `oncekey._complete_any_attempt` checks `first_token`,
+    -- `oncekey.resolve` checks `claim_no`, and a sweep checks the time.
     token BYTEA NOT NULL,
+    -- The node that made the claim, or 16 zero bytes if an application made it through the functions of this schema.
     owner BYTEA NOT NULL,
 
     namespace TEXT COLLATE "C" NOT NULL,

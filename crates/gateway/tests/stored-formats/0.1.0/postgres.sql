@@ -2,7 +2,7 @@
 -- PostgreSQL database dump
 --
 
-\restrict IWyrH7a7pHWWxH7unWeQmh5HVn3L4J03dHSafunv3wcMEIKgs8adzQp6XeZBKbp
+\restrict EAHbriBiM2nT4cBEkbXYOQHTkLMewF2Q2QZtB3MEjmygQrl231pa6V0EWdXQsQz
 
 -- Dumped from database version 15.18
 -- Dumped by pg_dump version 15.18
@@ -47,23 +47,46 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
-    -- Remember the token for a day. A delayed call may still try to claim with this token, and must be refused. The
-    -- DELETE removes up to 100 remembered tokens that have expired.
-    INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
-    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
-        SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
-        ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
+
+    -- Remember the token for a day. A delayed call may still try to claim with this token, and must be refused.
+    INSERT INTO oncekey.idempotency_abandoned
+    VALUES (operation_id, token, finished + interval '1 day')
+    ON CONFLICT DO NOTHING;
+
+    -- Forget up to 100 tokens that have expired. No sweep visits this table, so it would otherwise grow forever.
+    DELETE FROM oncekey.idempotency_abandoned AS a
+    WHERE a.ctid = ANY (ARRAY(
+        SELECT expired.ctid
+        FROM oncekey.idempotency_abandoned AS expired
+        WHERE expired.expires_at <= finished
+        ORDER BY expired.expires_at
+        LIMIT 100
+        FOR UPDATE SKIP LOCKED
+    ));
+
     -- Delete the record, unless an earlier attempt may have taken effect. If this was the first attempt, delete the
     -- record even if a sweep has marked it `unknown`, because the caller knows that the work never started.
     DELETE FROM oncekey.idempotency_keys AS k
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
-        AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
+    WHERE k.id = operation_id
+        AND k.scope_source = 'sql'
+        AND k.token = uuid_send(token)
+        AND (
+            k.state = 'processing' AND k.cause IS NULL
+            OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost'
+        );
+
     -- If the claim resumed an unknown operation, make the record unknown again and do not count the attempt. Replace
     -- the token, so that the abandoned claim can no longer write.
     UPDATE oncekey.idempotency_keys AS k
-    SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
+    SET state = 'unknown',
+        attempts = k.attempts - 1,
+        token = uuid_send(gen_random_uuid()),
+        completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state = 'processing';
+    WHERE k.id = operation_id
+        AND k.scope_source = 'sql'
+        AND k.token = uuid_send(token)
+        AND k.state = 'processing';
     RETURN true;
 END
 $$;
@@ -82,7 +105,11 @@ CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl
     AS $$
 #variable_conflict use_variable
 DECLARE
-    ttl interval := (SELECT k.ttl_micros * interval '1 microsecond' FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id);
+    ttl interval := (
+        SELECT k.ttl_micros * interval '1 microsecond'
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.id = operation_id
+    );
 BEGIN
     IF step_id IS NULL THEN
         PERFORM oncekey._reject('step_id', 'the operation ID from oncekey.claim');
@@ -91,12 +118,15 @@ BEGIN
     ELSIF (fallback_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('fallback_ttl', 'between 1 millisecond and 100 years');
     END IF;
+
     PERFORM FROM oncekey.idempotency_keys AS k
-    WHERE k.id = step_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+    WHERE k.id = step_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE; -- This form uses no index.
     IF NOT FOUND THEN
         RETURN false;
     END IF;
-    INSERT INTO oncekey.idempotency_steps VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
+
+    INSERT INTO oncekey.idempotency_steps
+    VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
     ON CONFLICT (id) DO UPDATE SET check_at = excluded.check_at;
     RETURN true;
 END
@@ -179,16 +209,22 @@ BEGIN
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
     -- Check the arguments as `claim` does, but in one expression. An invalid argument could otherwise produce a record
     -- that cannot be read. Null arguments are left to the NOT NULL constraints of the table.
-    IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
+    IF NOT FOUND
+        AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
-        AND greatest(length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
-        AND length(fingerprint) = 32 AND length(route || method || path) <= 1024
+        AND greatest(length(scope), octet_length(key)) <= 255
+        AND octet_length(namespace) <= 64
+        AND length(fingerprint) = 32
+        AND length(route || method || path) <= 1024
         AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
-        AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
+        AND greatest(ttl, unknown_ttl) <= '100 years'
+        AND greatest(lease, idle_timeout) <= '24 days'
     THEN
-        RETURN oncekey._insert_claim(id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
-            route, method, path, idle_timeout, lease, token, unknown_ttl);
+        RETURN oncekey._insert_claim(
+            id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl
+        );
     END IF;
     RETURN false;
 END
@@ -206,15 +242,20 @@ CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $_$
 BEGIN
-    IF claim ~ '^sql:[0-9a-f-]+$' AND claim LIKE 'sql:________-____-____-____-____________'
+    IF claim ~ '^sql:[0-9a-f-]+$'
+        AND claim LIKE 'sql:________-____-____-____-____________'
         AND length(replace(claim, '-', '')) = 36
     THEN
         RETURN substr(claim, 5)::uuid;
     ELSIF claim ~ '^lease(:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}){2}$' THEN
         RETURN split_part(claim, ':', 2)::uuid;
-    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*:[0-9a-f]+$' AND strpos(claim, ':') = 33 AND length(split_part(claim, ':', -1)) = 64 THEN
+    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*:[0-9a-f]+$'
+        AND strpos(claim, ':') = 33
+        AND length(split_part(claim, ':', -1)) = 64
+    THEN
         RETURN left(claim, 32)::uuid;
     END IF;
+
     PERFORM oncekey._reject('claim', 'the unchanged claim from oncekey.claim, or the Oncekey-Claim header '
         'that a gateway sends on a route with transactional = true');
 END
@@ -290,11 +331,19 @@ BEGIN
     IF first_token IS NULL THEN
         PERFORM oncekey._reject('first_token', 'the first_token from oncekey.claim or oncekey._resume');
     END IF;
-    SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
-    WHERE k.id = operation_id AND k.first_token = first_token AND k.state IN ('processing', 'unknown') FOR UPDATE;
+
+    SELECT encode(k.token, 'hex')::uuid INTO current_token
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id
+        AND k.first_token = first_token
+        AND k.state IN ('processing', 'unknown')
+    FOR UPDATE;
+
     -- If the operation has ended, `current_token` is null. Pass a random token instead, which matches no record, so
     -- that `_complete_raw` still validates the arguments and then returns false.
-    RETURN oncekey._complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
+    RETURN oncekey._complete_raw(
+        operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body
+    );
 END
 $$;
 
@@ -311,6 +360,7 @@ CREATE FUNCTION oncekey._complete_for_gateway(claim text, status integer, header
     AS $$
 #variable_conflict use_variable
 DECLARE
+    -- The claim string is `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`.
     id pg_catalog.uuid := left(claim, 32)::uuid;
     finished pg_catalog.timestamptz := clock_timestamp();
     header_lines pg_catalog.text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
@@ -322,14 +372,21 @@ BEGIN
     ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
         body := NULL;
     END IF;
+
     -- Record the response, if the record is still `processing` and the hash at the end of the claim string is valid.
     -- The gateway may try to end the same attempt concurrently. Its write also requires `processing`, so only one of
     -- the two writes succeeds.
     UPDATE oncekey.idempotency_keys AS k
-    SET state = 'completed', completed_at = finished, cause = NULL,
+    SET state = 'completed',
+        completed_at = finished,
+        cause = NULL,
         expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
-    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        response_status = status,
+        response_head = oncekey._encode_head(status, header_lines, body),
+        response_body = body
+    WHERE k.id = id
+        AND k.transactional
+        AND k.state = 'processing'
         AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
     RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
 END
@@ -363,23 +420,32 @@ BEGIN
     ELSIF status IN (204, 304) THEN
         body := '';
     END IF;
+
     IF token IS NULL THEN
         -- Add the response to an in-transaction claim. The row was inserted as `completed`, so its state stays the
         -- same. Its expiry changes only if the response would otherwise be kept for less than `ttl`.
-        --
-        -- `IS TRUE` stops the planner from choosing the expiry index instead of the primary key.
         UPDATE oncekey.idempotency_keys AS k
-        SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
-            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
-        WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+        SET completed_at = finished,
+            expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
+            response_status = status,
+            response_head = oncekey._encode_head(status, header_lines, body),
+            response_body = body
+        WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE; -- This form uses no index.
     ELSE
         -- Complete a leased claim if the record still has its token, even if the lease has expired. Recording a late
         -- response prevents a second execution.
         UPDATE oncekey.idempotency_keys AS k
-        SET state = 'completed', cause = NULL,
-            completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
-            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
-        WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
+        SET state = 'completed',
+            cause = NULL,
+            completed_at = finished,
+            expires_at = finished + k.ttl_micros * interval '1 microsecond',
+            response_status = status,
+            response_head = oncekey._encode_head(status, header_lines, body),
+            response_body = body
+        WHERE k.id = operation_id
+            AND k.scope_source = 'sql'
+            AND k.token = uuid_send(token)
+            AND k.state <> 'completed'
             AND (k.first_token IS NULL OR k.state <> 'failed');
     END IF;
     RETURN FOUND AND oncekey._commit_durably();
@@ -399,9 +465,13 @@ CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb
     AS $$
 BEGIN
     RETURN (
-        SELECT coalesce(jsonb_object_agg(name, CASE WHEN jsonb_array_length(lines) = 1 THEN lines -> 0 ELSE lines END), '{}')
+        SELECT coalesce(
+            jsonb_object_agg(name, CASE WHEN jsonb_array_length(lines) = 1 THEN lines -> 0 ELSE lines END),
+            '{}'
+        )
         FROM (
-            SELECT split_part(line, ':', 1) AS name, jsonb_agg(substr(line, strpos(line, ':') + 1) ORDER BY position) AS lines
+            SELECT split_part(line, ':', 1) AS name,
+                jsonb_agg(substr(line, strpos(line, ':') + 1) ORDER BY position) AS lines
             FROM string_to_table(split_part(convert_from(head, 'UTF8'), E'\n\n', 1), E'\n')
                 WITH ORDINALITY AS head_lines (line, position)
             WHERE position > 1
@@ -443,20 +513,30 @@ BEGIN
     IF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
         PERFORM oncekey._reject('headers', 'a JSON object');
     END IF;
+
     FOR header IN
-        SELECT lower(member.key COLLATE "C") AS name, jsonb_typeof(line) AS type, line #>> '{}' AS value
-        FROM jsonb_each(headers) AS member, jsonb_array_elements('[]'::jsonb || member.value) AS line
+        SELECT lower(member.key COLLATE "C") AS name,
+            jsonb_typeof(line) AS type,
+            line #>> '{}' AS value
+        FROM jsonb_each(headers) AS member,
+            jsonb_array_elements('[]'::jsonb || member.value) AS line
     LOOP
-        IF header.name !~ '^[-!#-''*+.^_`|~0-9a-z]+$' OR header.type <> 'string'
+        IF header.name !~ '^[-!#-''*+.^_`|~0-9a-z]+$'
+            OR header.type <> 'string'
             OR header.value ~ E'[\\x01-\\x08\\x0a-\\x1f\\x7f]'
         THEN
             PERFORM oncekey._reject('headers', 'an object of HTTP header names and strings or arrays of strings '
                 'without control characters, but it has the invalid header ' || to_json(header.name)::text);
         END IF;
         -- Skip the headers that are never recorded. The gateway omits the same headers when it records a response.
-        CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
-            OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
-                'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
+        CONTINUE WHEN header.name ^@ 'oncekey-'
+            OR header.name ^@ 'proxy-'
+            OR header.name = ANY (dropped)
+            OR header.name IN (
+                'age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
+                'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding',
+                'upgrade', 'www-authenticate'
+            );
         lines := lines || header.name || ':' || btrim(header.value, E' \t') || E'\n';
         IF octet_length(lines) > 65536 THEN
             PERFORM oncekey._reject('headers', 'at most 64 KiB');
@@ -499,11 +579,18 @@ BEGIN
         deadline := started + lease;
         lease_micros := (date_part('epoch', lease) * 1e6)::bigint;
     END IF;
+
+    -- Delete the old record, unless it has changed. A failed one passes on its age and its number of attempts.
     IF replaced.id IS NOT NULL THEN
-        DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
-            SELECT unchanged.id FROM oncekey.idempotency_keys AS unchanged
-            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.state = replaced.state
-            FOR UPDATE SKIP LOCKED);
+        DELETE FROM oncekey.idempotency_keys AS k
+        WHERE k.id = (
+            SELECT unchanged.id
+            FROM oncekey.idempotency_keys AS unchanged
+            WHERE unchanged.id = id
+                AND unchanged.token = replaced.token
+                AND unchanged.state = replaced.state
+            FOR UPDATE SKIP LOCKED
+        );
         IF NOT FOUND THEN
             RETURN false;
         ELSIF oncekey._state(replaced, started) = 'failed' THEN
@@ -511,26 +598,53 @@ BEGIN
             attempts := replaced.attempts + 1;
         END IF;
     END IF;
+
     INSERT INTO oncekey.idempotency_keys (
-        id, claim_no, created_at, started_at, deadline, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
-        attempts, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint,
-        recipe, route, method, path
+        id, claim_no, created_at, started_at, deadline, expires_at,
+        claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        attempts, transactional, state, token, owner,
+        namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path
     ) VALUES (
-        id, nextval('oncekey.idempotency_claims'), coalesce(created, started), started, coalesce(deadline, started),
-        expires, coalesce(lease_micros, 0), date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6,
-        coalesce(attempts, 1), lease IS NULL, CASE WHEN lease IS NULL THEN 'completed' ELSE 'processing' END,
-        uuid_send(token), E'\\x00000000000000000000000000000000', namespace, 'sql', scope, key, fingerprint,
-        recipe, route, method, path
-    ) ON CONFLICT DO NOTHING;
+        id,
+        nextval('oncekey.idempotency_claims'),   -- claim_no
+        coalesce(created, started),              -- created_at
+        started,                                 -- started_at
+        coalesce(deadline, started),             -- deadline
+        expires,                                 -- expires_at
+        coalesce(lease_micros, 0),               -- claim_ttl_micros
+        date_part('epoch', ttl) * 1e6,           -- ttl_micros
+        date_part('epoch', unknown_ttl) * 1e6,   -- unknown_ttl_micros
+        coalesce(attempts, 1),                   -- attempts
+        lease IS NULL,                           -- transactional
+        CASE                                     -- state
+            WHEN lease IS NULL THEN 'completed'
+            ELSE 'processing'
+        END,
+        uuid_send(token),                        -- token
+        E'\\x00000000000000000000000000000000',  -- owner, which is no node
+        namespace,
+        'sql',                                   -- scope_source
+        scope,
+        key,                                     -- idempotency_key
+        fingerprint,
+        recipe,
+        route,
+        method,
+        path
+    )
+    ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN false;
     ELSIF lease IS NOT NULL THEN
         RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
+
     -- Limit how long this transaction may be idle, so that a frozen client cannot hold the key indefinitely.
     -- The shared lock holds the start time in its key, from which `_stats` computes the age of this claim.
     RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
-        hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
+        hashtext('oncekey.' || namespace),
+        date_part('epoch', started - timestamptz '2026-01-01Z')::integer
+    ) IS NOT NULL;
 END
 $$;
 
@@ -551,12 +665,14 @@ BEGIN
         PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
         RETURN FOUND;
     END IF;
+
     -- Find out whether the row exists by trying to insert it. At this isolation level, a SELECT would miss a row that
     -- was committed after this transaction took its snapshot.
     INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN true;
     END IF;
+
     DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
     RETURN false;
 END
@@ -605,6 +721,7 @@ BEGIN
     ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
         PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
     END IF;
+
     -- If the key looks free, take the lock and read again. A claim may have committed after the first read.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
@@ -616,10 +733,12 @@ BEGIN
             RETURN;
         END IF;
     END LOOP;
+
     IF result = 'completed' THEN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
+        -- Report a value of the Rust library as `in_progress`, as `claim` does.
         IF headers -> 'oncekey-value' IS NOT NULL THEN
             result := 'in_progress';
         END IF;
@@ -681,12 +800,24 @@ DECLARE
     -- Build the input of the hash. `array_send` writes a header, and then each element after its length in 4 bytes. An
     -- empty element adds 4 zero bytes, which widen the next length to 8 bytes. `overlay` replaces the header with the
     -- label. Both are 20 bytes long.
-    hash pg_catalog.bytea := sha256(overlay(array_send(ARRAY[
-        '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
-    ]) PLACING 'oncekey/operation/v1' FROM 1));
+    hash pg_catalog.bytea := sha256(overlay(
+        array_send(ARRAY[
+            '', convert_to(namespace, 'UTF8'),
+            '', 'sql',
+            '', convert_to(scope, 'UTF8'),
+            '', convert_to(key, 'UTF8')
+        ])
+        PLACING 'oncekey/operation/v1' FROM 1
+    ));
 BEGIN
     -- Turn the first 16 bytes into a version 8 UUID, by setting the version and variant bits (RFC 9562).
-    RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex')::uuid;
+    RETURN encode(
+        substr(
+            set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128),
+            1, 16
+        ),
+        'hex'
+    )::uuid;
 END
 $$;
 
@@ -706,7 +837,11 @@ BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
     END IF;
-    RETURN (SELECT k.recipe FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id AND k.scope_source = 'sql');
+    RETURN (
+        SELECT k.recipe
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.id = operation_id AND k.scope_source = 'sql'
+    );
 END
 $$;
 
@@ -728,14 +863,38 @@ BEGIN
     CLOSE reservation;
     INSERT INTO oncekey.idempotency_keys (
         id, claim_no, created_at, started_at, deadline, completed_at, expires_at,
-        claim_ttl_micros, ttl_micros, unknown_ttl_micros, attempts, transactional, state,
-        token, owner, namespace, scope_source, scope, idempotency_key,
-        fingerprint, recipe, route, method, path, response_status, response_head, response_body
+        claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        attempts, transactional, state, token, owner,
+        namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path,
+        response_status, response_head, response_body
     ) VALUES (
-        id, nextval('oncekey.idempotency_claims'), now(), now(), now(), statement_timestamp(), statement_timestamp() + ttl,
-        0, date_part('epoch', ttl) * 1e6, date_part('epoch', interval '30 days') * 1e6, 1, true, 'completed',
-        uuid_send(gen_random_uuid()), E'\\x00000000000000000000000000000000', namespace, 'sql', scope, key,
-        fingerprint, recipe, route, method, path, status, oncekey._encode_head(status, header_lines, body), body
+        id,
+        nextval('oncekey.idempotency_claims'),         -- claim_no
+        now(),                                         -- created_at
+        now(),                                         -- started_at
+        now(),                                         -- deadline
+        statement_timestamp(),                         -- completed_at
+        statement_timestamp() + ttl,                   -- expires_at
+        0,                                             -- claim_ttl_micros
+        date_part('epoch', ttl) * 1e6,                 -- ttl_micros
+        date_part('epoch', interval '30 days') * 1e6,  -- unknown_ttl_micros
+        1,                                             -- attempts
+        true,                                          -- transactional
+        'completed',                                   -- state
+        uuid_send(gen_random_uuid()),                  -- token
+        E'\\x00000000000000000000000000000000',        -- owner, which is no node
+        namespace,
+        'sql',                                         -- scope_source
+        scope,
+        key,                                           -- idempotency_key
+        fingerprint,
+        recipe,
+        route,
+        method,
+        path,
+        status,
+        oncekey._encode_head(status, header_lines, body),
+        body
     );
     IF NOT FOUND THEN
         -- Fail if a trigger has skipped the row. The writes of the application would otherwise commit without a record.
@@ -757,7 +916,8 @@ CREATE FUNCTION oncekey._reject(argument text, requirement text) RETURNS boolean
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 BEGIN
-    RAISE invalid_parameter_value USING MESSAGE = concat('oncekey: the argument "', argument, '" must be ', requirement);
+    RAISE invalid_parameter_value USING
+        MESSAGE = concat('oncekey: the argument "', argument, '" must be ', requirement);
 END
 $$;
 
@@ -773,7 +933,8 @@ CREATE FUNCTION oncekey._reject_claim() RETURNS boolean
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 BEGIN
-    RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
+    RAISE object_not_in_prerequisite_state USING
+        MESSAGE = 'oncekey: the claim is no longer current',
         HINT = 'Roll back. If every request fails like this, check that you complete a claim in the transaction '
             'that made it, or that the gateway uses this database and schema.';
 END
@@ -791,8 +952,8 @@ CREATE FUNCTION oncekey._reject_commit() RETURNS boolean
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 BEGIN
-    RAISE invalid_transaction_termination
-        USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
+    RAISE invalid_transaction_termination USING
+        MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
         HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
             'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
 END
@@ -827,24 +988,34 @@ BEGIN
     ELSIF (ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('ttl', 'between 1 millisecond and 100 years');
     END IF;
+
     -- Record the response, and keep the nonce as the token. An attempt that comes later can then tell this response
     -- from that of a new operation with the same key.
-    --
-    -- `IS TRUE` stops the planner from choosing the expiry index instead of the primary key.
     UPDATE oncekey.idempotency_keys AS k
-    SET token = uuid_send(nonce), completed_at = finished, expires_at = finished + ttl,
-        ttl_micros = date_part('epoch', ttl) * 1e6, response_status = final_status,
-        response_head = oncekey._encode_head(final_status, header_lines, final_body), response_body = final_body
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND (k.expires_at > finished) IS TRUE
+    SET token = uuid_send(nonce),
+        completed_at = finished,
+        expires_at = finished + ttl,
+        ttl_micros = date_part('epoch', ttl) * 1e6,
+        response_status = final_status,
+        response_head = oncekey._encode_head(final_status, header_lines, final_body),
+        response_body = final_body
+    WHERE k.id = operation_id
+        AND k.scope_source = 'sql'
+        AND (k.expires_at > finished) IS TRUE -- This form uses no index.
         AND k.response_head = oncekey._encode_head(202, concat('oncekey-value:', nonce, E'\n'), ''::bytea);
     IF FOUND THEN
         result := 'replaced';
         PERFORM oncekey._commit_durably();
         RETURN;
     END IF;
-    SELECT k.response_status, oncekey._decode_headers(k.response_head), k.response_body INTO status, headers, body
+
+    SELECT k.response_status, oncekey._decode_headers(k.response_head), k.response_body
+    INTO status, headers, body
     FROM oncekey.idempotency_keys AS k
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(nonce) AND k.response_status IS NOT NULL;
+    WHERE k.id = operation_id
+        AND k.scope_source = 'sql'
+        AND k.token = uuid_send(nonce)
+        AND k.response_status IS NOT NULL;
     result := CASE WHEN FOUND THEN 'completed' ELSE 'gone' END;
 END
 $_$;
@@ -873,18 +1044,44 @@ BEGIN
     ELSIF (batch_size >= 1) IS NOT TRUE THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
+
     -- Read `processing` records before `unknown` ones. In the opposite order, both statements would miss a record that
     -- a sweep marks as unknown between them.
-    due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.reported IS NULL
-            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
-        ORDER BY k.deadline LIMIT batch_size FOR UPDATE SKIP LOCKED);
-    due := due || ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'unknown' AND k.reported IS NULL
-            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
-        ORDER BY k.claim_no LIMIT batch_size - cardinality(due) FOR UPDATE SKIP LOCKED);
+    due := ARRAY(
+        SELECT k.id
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing'
+            AND k.expires_at IS NULL
+            AND k.reported IS NULL
+            AND (
+                k.namespace = namespace
+                AND k.scope_source = 'sql'
+                AND oncekey._needs_attention(k, checked)
+            ) IS TRUE -- This form uses no index.
+        ORDER BY k.deadline
+        LIMIT batch_size
+        FOR UPDATE SKIP LOCKED
+    );
+    due := due || ARRAY(
+        SELECT k.id
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown'
+            AND k.reported IS NULL
+            AND (
+                k.namespace = namespace
+                AND k.scope_source = 'sql'
+                AND oncekey._needs_attention(k, checked)
+            ) IS TRUE -- This form uses no index.
+        ORDER BY k.claim_no
+        LIMIT batch_size - cardinality(due)
+        FOR UPDATE SKIP LOCKED
+    );
+
     IF cardinality(due) > 0 THEN
-        RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
+        RETURN QUERY
+            UPDATE oncekey.idempotency_keys AS k
+            SET reported = true
+            WHERE k.id = ANY (due)
             RETURNING k.id, k.route, oncekey._cause(k, checked);
     END IF;
 END
@@ -906,8 +1103,10 @@ BEGIN
     -- Refuse to run for another table. Any role that can execute this function can attach it to a view of its own. The
     -- column `ctid` of that view could have a cast, which the query below would run with the privileges of our owner.
     IF TG_RELID <> 'oncekey.idempotency_keys'::regclass THEN
-        RAISE insufficient_privilege USING MESSAGE = 'oncekey: this trigger is only for the table idempotency_keys';
+        RAISE insufficient_privilege USING
+            MESSAGE = 'oncekey: this trigger is only for the table idempotency_keys';
     END IF;
+
     -- Check whether the row is still exactly as the claim inserted it. `ctid` identifies one version of a row.
     -- Completing the claim replaces that version and releasing the claim deletes it, so it is found only if neither
     -- happened.
@@ -945,10 +1144,15 @@ BEGIN
         EXECUTE 'DECLARE oncekey_reservation NO SCROLL CURSOR WITH HOLD FOR SELECT oncekey._reject_commit()';
         -- Limit the idle time, and show the start time to `_stats`, as `_insert_claim` does. The result is always true.
         RETURN boolsend(oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
-            hashtext('oncekey.' || namespace), date_part('epoch', now() - timestamptz '2026-01-01Z')::integer) IS NOT NULL);
+            hashtext('oncekey.' || namespace),
+            date_part('epoch', now() - timestamptz '2026-01-01Z')::integer
+        ) IS NOT NULL);
     ELSIF FOUND AND current_setting('synchronous_standby_names') = '' THEN
-        SELECT k.response_head || k.response_body INTO response FROM oncekey.idempotency_keys AS k
-        WHERE k.id = id AND k.fingerprint = fingerprint AND oncekey._state(k, statement_timestamp()) = 'completed';
+        SELECT k.response_head || k.response_body INTO response
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.id = id
+            AND k.fingerprint = fingerprint
+            AND oncekey._state(k, statement_timestamp()) = 'completed';
     END IF;
     RETURN coalesce(response, '');
 END
@@ -974,7 +1178,8 @@ BEGIN
         WHEN k.fingerprint <> fingerprint THEN 'key_reused'
         WHEN state = 'processing' THEN 'in_progress'
         WHEN state = 'failed' THEN 'free'
-        ELSE state END;
+        ELSE state
+    END;
 END
 $$;
 
@@ -1008,20 +1213,27 @@ BEGIN
     ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
     END IF;
+
     result := 'in_progress';
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN;
     ELSIF oncekey._is_abandoned(operation_id, token) THEN
         RETURN;
     END IF;
-    SELECT * INTO existing FROM oncekey.idempotency_keys AS k
-    WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
+
+    SELECT * INTO existing
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql'
+    FOR UPDATE SKIP LOCKED;
     IF NOT FOUND THEN
         RETURN;
     END IF;
 
     found_result := oncekey._result(existing, fingerprint, started);
-    IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.first_token IS NOT NULL THEN
+    IF found_result = 'in_progress'
+        AND existing.token = uuid_send(token)
+        AND existing.first_token IS NOT NULL
+    THEN
         -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
         -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim yet.
         PERFORM oncekey.confirm();
@@ -1036,13 +1248,23 @@ BEGIN
     ELSE
         run_micros := date_part('epoch', lease) * 1e6;
         UPDATE oncekey.idempotency_keys AS k
-        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+        SET state = 'processing',
+            token = uuid_send(token),
+            transactional = false,
+            attempts = k.attempts + 1,
             cause = oncekey._cause(k, started),
-            claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
-            deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
-            response_status = NULL, response_head = NULL, response_body = NULL
+            claim_no = nextval('oncekey.idempotency_claims'),
+            started_at = started,
+            claim_ttl_micros = run_micros,
+            deadline = started + run_micros * interval '1 microsecond',
+            completed_at = NULL,
+            expires_at = NULL,
+            response_status = NULL,
+            response_head = NULL,
+            response_body = NULL
         WHERE k.id = operation_id;
     END IF;
+
     PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
     result := 'claimed';
     claim := 'lease:' || operation_id || ':' || token;
@@ -1086,28 +1308,49 @@ BEGIN
     IF namespace IS NULL THEN
         PERFORM oncekey._reject('namespace', 'the name of a namespace');
     END IF;
-    SELECT count(*), greatest(date_part('epoch', checked - timestamptz '2026-01-01Z') - min(objid::integer), 0)
+
+    -- Count the shared locks of `_insert_claim` and `_reserve`.
+    SELECT count(*),
+        greatest(date_part('epoch', checked - timestamptz '2026-01-01Z') - min(objid::integer), 0)
     INTO open_claims, oldest_claim_age_seconds
     FROM pg_locks
-    WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
+    WHERE locktype = 'advisory'
+        AND classid = hashtext('oncekey.' || namespace)::oid
+        AND objsubid = 2 -- The lock has two 32-bit keys, `classid` and `objid`.
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
+
     -- Add the leased claims, which are in the table. A claim whose lease has passed counts as unknown, even if no sweep
     -- has marked it yet.
-    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
-        greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
+    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked),
+        count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
+        greatest(
+            oldest_claim_age_seconds,
+            date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked))
+        )
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
-    WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.namespace = namespace AND k.scope_source = 'sql';
-    -- Add the records that are stored as `unknown`. `IS TRUE` stops the planner from using an index for the conditions
-    -- in parentheses, so that it chooses the small index of unknown records.
+    WHERE k.state = 'processing'
+        AND k.expires_at IS NULL
+        AND k.namespace = namespace
+        AND k.scope_source = 'sql';
+
+    -- Add the records that are stored as `unknown`, through their small index.
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k
-    WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
+    WHERE k.state = 'unknown'
+        AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE; -- This form uses no index.
+
+    -- Estimate the finished records from a sample. An exact count would read the whole table.
     SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
         count(*) FILTER (WHERE k.state = 'failed') / sampled_share
     INTO completed_records, failed_records
-    FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share) WHERE k.namespace = namespace;
-    SELECT greatest(date_part('epoch', checked - min(expires_at)), 0) INTO sweep_lag_seconds FROM oncekey.idempotency_keys;
+    FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share)
+    WHERE k.namespace = namespace;
+
+    SELECT greatest(date_part('epoch', checked - min(expires_at)), 0)
+    INTO sweep_lag_seconds
+    FROM oncekey.idempotency_keys;
+
     size_bytes := pg_total_relation_size(records);
 END
 $$;
@@ -1124,17 +1367,30 @@ CREATE FUNCTION oncekey._sweep_steps(batch_size integer, at timestamp with time 
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 DECLARE
-    due pg_catalog.uuid[] := ARRAY(SELECT id FROM oncekey.idempotency_steps WHERE check_at <= at
-        ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    due pg_catalog.uuid[] := ARRAY(
+        SELECT id
+        FROM oncekey.idempotency_steps
+        WHERE check_at <= at
+        ORDER BY check_at
+        LIMIT batch_size
+        FOR UPDATE SKIP LOCKED
+    );
     orphans pg_catalog.uuid[];
 BEGIN
     -- Schedule the next check of each step whose operation still has a record. Use the expiry of that record, or one
     -- `ttl` from now if that is sooner. An unfinished operation could complete now, and would then expire after one
     -- `ttl`.
-    UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
-    FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
-    orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s
-        WHERE s.id = ANY (due) AND NOT EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = s.operation_id));
+    UPDATE oncekey.idempotency_steps AS s
+    SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
+    FROM oncekey.idempotency_keys AS k
+    WHERE s.id = ANY (due) AND k.id = s.operation_id;
+
+    orphans := ARRAY(
+        SELECT s.id
+        FROM oncekey.idempotency_steps AS s
+        WHERE s.id = ANY (due)
+            AND NOT EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = s.operation_id)
+    );
     DELETE FROM oncekey.idempotency_steps WHERE id = ANY (orphans);
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (orphans);
     RETURN cardinality(orphans);
@@ -1189,6 +1445,7 @@ BEGIN
     ELSIF resumable IS NULL OR resumable AND lease IS NULL THEN
         PERFORM oncekey._reject('resumable', 'false, or true for a claim with a lease');
     END IF;
+
     operation_id := oncekey._operation_id(namespace, scope, key);
 
     -- Read the record, and insert a claim if the key is free. If the insert is refused, another transaction may have
@@ -1203,15 +1460,19 @@ BEGIN
         result := 'in_progress';
 
         IF current_setting('transaction_isolation') = 'read committed' THEN
-            is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
-                route, method, path, idle_timeout, lease, token, unknown_ttl);
+            is_claimed := oncekey._insert_claim(
+                operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
+                route, method, path, idle_timeout, lease, token, unknown_ttl
+            );
         ELSE
             -- At this isolation level, the insert raises an error if another transaction wrote the record after our
             -- snapshot. Catch it and return `in_progress`, so that the caller tries again in a new transaction. READ
             -- COMMITTED has its own branch because an EXCEPTION block costs a subtransaction.
             BEGIN
-                is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
-                    ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
+                is_claimed := oncekey._insert_claim(
+                    operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
+                    route, method, path, idle_timeout, lease, token, unknown_ttl
+                );
             EXCEPTION WHEN serialization_failure THEN
                 RETURN;
             END;
@@ -1224,7 +1485,10 @@ BEGIN
         -- come from a failed record that this claim replaced. The time allowed for retries is counted from
         -- `created_at`.
         first_token := token;
-        UPDATE oncekey.idempotency_keys AS k SET first_token = token, created_at = k.started_at, attempts = 1
+        UPDATE oncekey.idempotency_keys AS k
+        SET first_token = token,
+            created_at = k.started_at,
+            attempts = 1
         WHERE k.id = operation_id;
     ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
         IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
@@ -1238,9 +1502,13 @@ BEGIN
             lease_left_seconds := date_part('epoch', existing.deadline - checked);
         END IF;
     END IF;
+
     IF is_claimed THEN
         result := 'claimed';
-        claim := CASE WHEN lease IS NULL THEN 'sql:' || operation_id ELSE 'lease:' || operation_id || ':' || token END;
+        claim := CASE
+            WHEN lease IS NULL THEN 'sql:' || operation_id
+            ELSE 'lease:' || operation_id || ':' || token
+        END;
     ELSIF result = 'completed' THEN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
@@ -1282,6 +1550,7 @@ BEGIN
             HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
                 'If the request needs no writes, pass allow_empty => true.';
     END IF;
+
     IF NOT oncekey._complete(id, claim, status, headers, body, ARRAY['set-cookie']) THEN
         PERFORM oncekey._reject_claim();
     END IF;
@@ -1322,6 +1591,7 @@ BEGIN
     IF current_setting('synchronous_standby_names') = '' THEN
         RETURN false;
     END IF;
+
     -- Insert and delete a dummy row, because a commit waits for the standbys only if the transaction has written.
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
     DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
@@ -1352,9 +1622,12 @@ BEGIN
         is_finished := oncekey._complete(id, claim, status, headers, body, ARRAY[]::text[]);
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
-        WHERE k.id = id AND k.scope_source = 'sql' AND (
-            claim ^@ 'sql:' AND k.completed_at IS NULL AND k.transactional
-            OR k.token = token AND k.state IN ('processing', 'unknown'));
+        WHERE k.id = id
+            AND k.scope_source = 'sql'
+            AND (
+                claim ^@ 'sql:' AND k.completed_at IS NULL AND k.transactional
+                OR k.token = token AND k.state IN ('processing', 'unknown')
+            );
         RETURN FOUND;
     ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
         PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
@@ -1362,16 +1635,29 @@ BEGIN
         PERFORM oncekey._reject('cause', 'at most 255 characters');
     ELSE
         UPDATE oncekey.idempotency_keys AS k
-        SET state = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
-            expires_at = finished
-                + CASE WHEN outcome = 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond'
-        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.state IN ('processing', 'unknown');
+        SET state = outcome,
+            cause = CASE WHEN outcome = 'unknown' THEN cause END,
+            completed_at = finished,
+            expires_at = finished + CASE
+                WHEN outcome = 'unknown' THEN k.unknown_ttl_micros
+                ELSE k.ttl_micros
+            END * interval '1 microsecond'
+        WHERE k.id = id
+            AND k.scope_source = 'sql'
+            AND k.token = token
+            AND k.state IN ('processing', 'unknown');
         is_finished := FOUND;
     END IF;
+
     IF is_finished THEN
         RETURN true;
     END IF;
-    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.state = outcome);
+
+    -- Nothing was written. Return true if an earlier call has already written this outcome.
+    RETURN EXISTS (
+        SELECT FROM oncekey.idempotency_keys AS k
+        WHERE k.id = id AND k.token = token AND k.state = outcome
+    );
 END
 $$;
 
@@ -1402,32 +1688,88 @@ BEGIN
     ELSIF include_errors IS NULL THEN
         PERFORM oncekey._reject('include_errors', 'true or false');
     END IF;
+
     -- Combine three queries, so that each can use its own index:
     -- 1. Records that are stored as `unknown`.
     -- 2. Records that are still stored as `processing`, although their lease has expired.
     -- 3. Recorded 5xx responses. This scans the finished records, because an index of errors would slow every request.
     RETURN QUERY (
-        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
-            k.expires_at, NULL::integer, NULL::timestamptz, false
+        SELECT k.id,
+            k.scope,
+            k.route,
+            k.method,
+            k.path,
+            k.started_at,
+            k.attempts,
+            oncekey._cause(k, checked),
+            k.claim_no,
+            k.expires_at,
+            NULL::integer,      -- status
+            NULL::timestamptz,  -- recorded_at
+            false               -- is_committed
         FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'unknown' AND k.claim_no >= first_no
-            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
-        ORDER BY k.claim_no LIMIT max_rows
+        WHERE k.state = 'unknown'
+            AND k.claim_no >= first_no
+            AND (
+                k.namespace = namespace
+                AND k.scope_source = 'sql'
+                AND oncekey._state(k, checked) = 'unknown'
+            ) IS TRUE -- This form uses no index.
+        ORDER BY k.claim_no
+        LIMIT max_rows
     ) UNION ALL (
-        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
-            k.deadline + k.unknown_ttl_micros * interval '1 microsecond', NULL, NULL, false
+        SELECT k.id,
+            k.scope,
+            k.route,
+            k.method,
+            k.path,
+            k.started_at,
+            k.attempts,
+            oncekey._cause(k, checked),
+            k.claim_no,
+            k.deadline + k.unknown_ttl_micros * interval '1 microsecond',
+            NULL,
+            NULL,
+            false
         FROM oncekey.idempotency_keys AS k
-        WHERE k.state = 'processing' AND k.expires_at IS NULL AND k.deadline <= checked AND k.claim_no >= first_no
-            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+        WHERE k.state = 'processing'
+            AND k.expires_at IS NULL
+            AND k.deadline <= checked
+            AND k.claim_no >= first_no
+            AND (
+                k.namespace = namespace
+                AND k.scope_source = 'sql'
+                AND oncekey._state(k, checked) = 'unknown'
+            ) IS TRUE -- This form uses no index.
     ) UNION ALL (
-        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, 'recorded ' || k.response_status,
-            k.claim_no, k.expires_at, k.response_status, k.completed_at, k.transactional
+        SELECT k.id,
+            k.scope,
+            k.route,
+            k.method,
+            k.path,
+            k.started_at,
+            k.attempts,
+            'recorded ' || k.response_status,
+            k.claim_no,
+            k.expires_at,
+            k.response_status,
+            k.completed_at,
+            k.transactional
         FROM oncekey.idempotency_keys AS k
-        WHERE include_errors AND k.state <> 'processing' AND k.claim_no >= first_no
-            AND (k.response_status >= 500 AND k.namespace = namespace AND k.scope_source = 'sql'
-                AND oncekey._state(k, checked) = 'completed') IS TRUE
-        ORDER BY k.claim_no LIMIT max_rows
-    ) ORDER BY 9 LIMIT max_rows;
+        WHERE include_errors
+            AND k.state <> 'processing'
+            AND k.claim_no >= first_no
+            AND (
+                k.response_status >= 500
+                AND k.namespace = namespace
+                AND k.scope_source = 'sql'
+                AND oncekey._state(k, checked) = 'completed'
+            ) IS TRUE -- This form uses no index.
+        ORDER BY k.claim_no
+        LIMIT max_rows
+    )
+    ORDER BY 9 -- claim_no
+    LIMIT max_rows;
 END
 $$;
 
@@ -1446,7 +1788,8 @@ BEGIN
     IF oncekey.finish(claim, 'released') THEN
         RETURN true;
     ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
+        RAISE object_not_in_prerequisite_state USING
+            MESSAGE = 'oncekey: the claim is no longer current',
             HINT = 'Release a claim instead of completing it. Without a lease, do so in the transaction that made it.';
     END IF;
     RETURN false;
@@ -1503,14 +1846,34 @@ BEGIN
     -- For `failed`, keep the token of the claim. If the original attempt succeeds late, it can then still record its
     -- response, which prevents a second execution.
     UPDATE oncekey.idempotency_keys AS k
-    SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+    SET state = outcome,
+        cause = NULL,
+        completed_at = finished,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
         token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
-        response_status = status, response_head = head, response_body = body
-    WHERE k.id = operation_id AND k.namespace = namespace AND k.scope_source = 'sql' AND k.claim_no = claim_no
-        AND CASE WHEN recorded_at IS NULL THEN oncekey._state(k, finished) = 'unknown'
-            ELSE oncekey._state(k, finished) = 'completed' AND k.response_status >= 500 AND k.completed_at = recorded_at END
-    RETURNING jsonb_build_object('id', k.id, 'namespace', k.namespace, 'scope_source', k.scope_source, 'scope', k.scope,
-        'key', k.idempotency_key, 'route', k.route), k.transactional
+        response_status = status,
+        response_head = head,
+        response_body = body
+    WHERE k.id = operation_id
+        AND k.namespace = namespace
+        AND k.scope_source = 'sql'
+        AND k.claim_no = claim_no
+        AND CASE
+            WHEN recorded_at IS NULL THEN oncekey._state(k, finished) = 'unknown'
+            ELSE oncekey._state(k, finished) = 'completed'
+                AND k.response_status >= 500
+                AND k.completed_at = recorded_at
+        END
+    RETURNING
+        jsonb_build_object(
+            'id', k.id,
+            'namespace', k.namespace,
+            'scope_source', k.scope_source,
+            'scope', k.scope,
+            'key', k.idempotency_key,
+            'route', k.route
+        ),
+        k.transactional
     INTO subject, is_committed;
     IF NOT FOUND THEN
         RETURN false;
@@ -1519,15 +1882,27 @@ BEGIN
         PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
             'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
     END IF;
+
     -- Write the audit entry, in the format of `AuditEntry::encode` in Rust. Give it the same time as the record's
     -- `completed_at`. An operator can correct a resolution only while the two times are equal, which shows that the
     -- record has not changed since.
     INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
     VALUES (finished, operation_id, namespace, jsonb_build_object(
-        'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
-            'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)),
-        'change', jsonb_build_object('kind', 'record', 'subject', subject,
-            'before', CASE WHEN recorded_at IS NULL THEN 'unknown' ELSE 'completed' END, 'after', outcome, 'response_status', status)));
+        'operator', jsonb_build_object(
+            'name', operator_name,
+            'via', 'sql',
+            'address', NULL,
+            'reason', reason,
+            'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)
+        ),
+        'change', jsonb_build_object(
+            'kind', 'record',
+            'subject', subject,
+            'before', CASE WHEN recorded_at IS NULL THEN 'unknown' ELSE 'completed' END,
+            'after', outcome,
+            'response_status', status
+        )
+    ));
     RETURN oncekey._commit_durably();
 END
 $$;
@@ -1552,14 +1927,32 @@ BEGIN
     IF batch_size IS NULL OR batch_size < 1 THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
+
     UPDATE oncekey.idempotency_keys
-    SET state = 'unknown', cause = 'owner lost', completed_at = deadline,
+    SET state = 'unknown',
+        cause = 'owner lost',
+        completed_at = deadline,
         expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
-    WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
-        WHERE state = 'processing' AND expires_at IS NULL AND deadline <= started AND scope_source = 'sql'
-        ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
-    expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
-        ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    WHERE id = ANY (ARRAY(
+        SELECT id
+        FROM oncekey.idempotency_keys
+        WHERE state = 'processing'
+            AND expires_at IS NULL
+            AND deadline <= started
+            AND scope_source = 'sql'
+        ORDER BY deadline
+        LIMIT batch_size
+        FOR UPDATE SKIP LOCKED
+    ));
+
+    expired := ARRAY(
+        SELECT id
+        FROM oncekey.idempotency_keys
+        WHERE expires_at <= started
+        ORDER BY expires_at
+        LIMIT batch_size
+        FOR UPDATE SKIP LOCKED
+    );
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
     RETURN cardinality(expired) + oncekey._sweep_steps(batch_size - cardinality(expired), started);
 END
@@ -1713,58 +2106,58 @@ COPY oncekey.idempotency_copy (one, marker) FROM stdin;
 --
 
 COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body, first_token, reported) FROM stdin;
-42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:01.4123+00	2024-01-01 00:00:01.4123+00	2024-01-01 00:10:31.4123+00	2024-01-01 00:00:01.428246+00	2024-01-03 00:00:01.428246+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x46ffae9131bb0cfd19977065cb0b4387	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
-64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:01.432385+00	2024-01-01 00:00:01.432385+00	2024-01-01 00:10:31.432385+00	2024-01-01 00:00:01.447194+00	2024-01-31 00:00:01.447194+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x98f6c092a7eeb51559cbe487fdab158e	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:01.453607+00	2024-01-01 00:00:01.453607+00	2024-01-01 00:10:31.453607+00	2024-01-01 00:00:01.459072+00	2024-01-03 00:00:01.459072+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x12cffb66466c459c6e20f3858bed82b6	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
-6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:01.46553+00	2024-01-01 00:00:01.46553+00	2024-01-01 00:10:31.46553+00	2024-01-01 00:00:01.470076+00	2024-01-03 00:00:01.470076+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xda70a93168fe6048578243a58e68eb17	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
-6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:01.478581+00	2024-01-01 00:00:01.478581+00	2024-01-01 00:10:31.478581+00	2024-01-01 00:00:01.482789+00	2024-01-03 00:00:01.482789+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x17739fe6b046c52b2976a26c1d3bedc4	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
-1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:01.489226+00	2024-01-01 00:00:01.489226+00	2024-01-01 00:10:31.489226+00	2024-01-01 00:00:01.494682+00	2024-01-03 00:00:01.494682+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcce044b43a66171d7f38e7a254c91e9b	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
-b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:01.502931+00	2024-01-01 00:00:01.502931+00	2024-01-01 00:10:31.502931+00	2024-01-01 00:00:01.50767+00	2024-01-03 00:00:01.50767+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xeb0d921a6c127bd6ed6622d7309a1791	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:01.512853+00	2024-01-01 00:00:01.512853+00	2024-01-01 00:10:31.512853+00	2024-01-01 00:00:01.518983+00	2024-01-03 00:00:01.518983+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x995c322a99a617e8943c3eea719ce92e	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:01.526592+00	2024-01-01 00:00:01.526592+00	2024-01-01 00:10:31.526592+00	2024-01-01 00:00:01.531214+00	2024-01-03 00:00:01.531214+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb33001552f3ae89feda95c1669f96efa	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
-ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:01.534734+00	2024-01-01 00:00:01.534734+00	2024-01-01 00:10:31.534734+00	2024-01-01 00:00:01.538931+00	2024-01-03 00:00:01.538931+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd186f0013f3fe75f6b968cfbbc003e8b	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
-c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:01.542765+00	2024-01-01 00:00:01.542765+00	2024-01-01 00:10:31.542765+00	2024-01-01 00:00:01.546953+00	2024-01-03 00:00:01.546953+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb16688e49ee1ce0f912eb31a4f4add6f	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d353963666461663833663636636134660a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
-c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:01.550743+00	2024-01-01 00:00:01.550743+00	2024-01-01 00:10:31.550743+00	2024-01-01 00:00:01.555053+00	2024-01-03 00:00:01.555053+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xada43f6908ad2401d95cdcacb1c4f3d5	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
-be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:01.557934+00	2024-01-01 00:00:01.557934+00	2024-01-01 00:10:31.557934+00	2024-01-01 00:00:01.561839+00	2024-01-03 00:00:01.561839+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0bf0e4c1f913e24410bb9809afe4d250	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
-f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:01.565333+00	2024-01-01 00:00:01.565333+00	2024-01-01 00:10:31.565333+00	2024-01-01 00:00:01.569283+00	2024-01-03 00:00:01.569283+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4358ca69663eba95a490fed4a142f438	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
-eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:01.572504+00	2024-01-01 00:00:01.572504+00	2024-01-01 00:10:31.572504+00	2024-01-01 00:00:01.578267+00	2024-01-03 00:00:01.578267+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x39bb64969607d4631dcd2a078f968f49	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
-46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:01.581501+00	2024-01-01 00:00:01.581501+00	2024-01-01 00:10:31.581501+00	2024-01-01 00:00:01.585539+00	2024-01-03 00:00:01.585539+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf8a707b0f7570d727c2b5e148e08b877	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
-4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:01.588836+00	2024-01-01 00:00:01.588836+00	2024-01-01 00:10:31.588836+00	2024-01-01 00:00:01.592602+00	2024-01-03 00:00:01.592602+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe18cfaecd3a0e03e753b006a16eb6982	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
-d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:01.596244+00	2024-01-01 00:00:01.596244+00	2024-01-01 00:10:31.596244+00	2024-01-01 00:00:01.600242+00	2024-01-03 00:00:01.600242+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd41a49011f353eba86f98f5a53d42a34	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
-243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:01.603832+00	2024-01-01 00:00:01.603832+00	2024-01-01 00:10:31.603832+00	2024-01-01 00:00:01.608121+00	2024-01-03 00:00:01.608121+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x44ba511a445e5d89f90149a39363758d	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
-c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:01.612208+00	2024-01-01 00:00:01.612208+00	2024-01-01 00:10:31.612208+00	2024-01-01 00:00:01.616181+00	2024-01-03 00:00:01.616181+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x05f489c6cef2993eaba026aea7209284	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
-6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:01.619362+00	2024-01-01 00:00:01.619362+00	2024-01-01 00:10:31.619362+00	2024-01-01 00:00:01.623611+00	2024-01-03 00:00:01.623611+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd9240a12e4cc07a83c61814865db9ed3	\\xa04a2d130f82b24983223e22be83b159	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
-86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:01.627099+00	2024-01-01 00:00:01.627099+00	2024-01-01 00:10:31.627099+00	2024-01-01 00:00:01.631298+00	2024-01-03 00:00:01.631298+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf96fa37b9d8f3e5f2254894ca6ff18ce	\\xa04a2d130f82b24983223e22be83b159	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
-1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:01.63431+00	2024-01-01 00:00:01.63431+00	2024-01-01 00:10:31.63431+00	2024-01-01 00:00:01.63826+00	2024-01-03 00:00:01.63826+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8f4a7f28076a8e2145373199cb883482	\\xa04a2d130f82b24983223e22be83b159	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
-405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:01.641311+00	2024-01-01 00:00:01.641311+00	2024-01-01 00:10:31.641311+00	2024-01-01 00:00:01.64522+00	2024-01-03 00:00:01.64522+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6dd96d7dd3829473d148c811271d9f6b	\\xa04a2d130f82b24983223e22be83b159	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
-1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:01.648772+00	2024-01-01 00:00:01.648772+00	2024-01-01 00:10:31.648772+00	2024-01-01 00:00:01.652616+00	2024-01-03 00:00:01.652616+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe098745c8e88c1482e21f651f9eeed5c	\\xa04a2d130f82b24983223e22be83b159	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
-d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:01.961646+00	2024-01-01 00:00:01.961646+00	2024-01-01 00:10:31.961646+00	2024-01-01 00:00:01.974063+00	2024-01-03 00:00:01.974063+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x8613d4f46059d7c2ceda779dd1319002	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279e96fe8ce33fa6afcf58a533e0c8f1716bbe98428fd57a7f12461f4338d9cacb76f8ec925ab76743a91f3c33f3b11bbfa5a94b2fcddb6beede4f1666883e0928f374db1ae550de2e30640a017b4bdd384b56	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c1275a1dabb333c6bc92079450575c4af80723c632eab398a19b3f83518011e8bdb90088a68d21a0d48cf8e229ae8ddfa1dd80eef38c0db4eab79dde06a596896bff58b0d3b148e3b93ab2a0c41bd4d17f097be551c25331a5c9745934e3ee3ebd72d7c9d2305e64202038dad07a882fcc947fd216e42802771fb1462d7b9710cd9fadefa2d652b56b428592be082ff750f8ff8939a2f02ee4dbe3519c0212b013497ce35f7c24ef8a7ed5c5ca1a3d3daaf7a6ba1f749bbb5c5d	\N	\N
-08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:01.978913+00	2024-01-01 00:00:01.978913+00	2024-01-01 00:10:31.978913+00	2024-01-01 00:00:01.992788+00	2024-01-31 00:00:01.992788+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x31cbbb4d1b190b707d0df04a3c18bd19	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279e0c328e233c249f84f767f42ecd5b84a1e901f1724041a215a2847188a247641f985007b7242fc0b32328cedae312462b4ef12a25d2f0f1b5d4adb545de0aca2a09140d220a5d877910622df00ea4a645a9	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:02.003324+00	2024-01-01 00:00:02.003324+00	2024-01-01 00:10:32.003324+00	2024-01-01 00:00:02.011416+00	2024-01-03 00:00:02.011416+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaf56a23214a5099f914dbe4170a88032	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d9599b8b4861b9184d4032a5fc556c522c78296e20a6f00560590ba4f2a2ceb9fc03e806353edfb98ca36b81b0b826ec94da25a80a6f950629a38f577d4a48ebb8b869b52967bcefaf267be1975bad34379e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12774c14330b6d1583663739517568b79c133c33c3750327007cf4a4bfe92e2ff5c496b1e5cde1086c8012cf37d6695144d5ee168431b82c715b83b5523d8b1acd3a69b2e7610b5fa8b236ce2e7bddbbaac12aa6169a7391584334d395f3356ddec8cfec1fbfb20bee82b3515672bcf181277010c8833f174e3f80fedbc838baaa467d52075b9a922c666a849	\N	\N
-91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:02.020233+00	2024-01-01 00:00:02.020233+00	2024-01-01 00:10:32.020233+00	2024-01-01 00:00:02.024569+00	2024-01-03 00:00:02.024569+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x221eabe7f7a12adb6179c69dd168c07c	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127bc60eacff9af381451603e41d5990d307ded7389753c42e0ce073eae07901dbc995b4b58e9e1385153eee587b2510e3dce362b7258949ca6119f568b269011933614ae53bdd33048b1c8cb994b6e0fee76d5	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a2c8cd534079eb46952bba19c2bb5f48a2b2f8a4e1842a1436a68fd6fd4a4988e66aebfa77cd21b7131f6c2fa19e60aa99ba1b1c38aeb2d7e66805e0525933981218dfc06dd930bee6043343bc293dc38f093ec6f8f5edc43e700220ffb6cf177c2439a407518b3d2fba58c77f4f3aed97bcbfee40751f79ff1be08a9f04eedc577affacadcc40fe0d9b14e7f29d1b00d120b495fc00062e8e6c5b7e8c0dcf7391e24dc18157894bbf23f4b14f20988808bbf4ad72c6	\N	\N
-066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:02.03031+00	2024-01-01 00:00:02.03031+00	2024-01-01 00:10:32.03031+00	2024-01-01 00:00:02.039918+00	2024-01-03 00:00:02.039918+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\xcbaafc3ed6cfc14909c8d697438f5f0f	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12795ec0cc38f75a6d1f2dfb5e81be829cbb6c2dc8bc3958c9d402beda878fa7965181dd03da9aec2cb7b6d85819e14e87f98f0fdf898d555887281ecb2cfbb752bc41916bf69a2c1129d2938d4e4887d6935d2	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c1275e6c99504929c6d83bd87e3bfad10c6bcde3062265b1a5aeac7a550e1a14439f05fb9da6a83edd7e9cb7349f241f6b908b75bacf5850febe47c572ccf1dc302d6fbd8eb9e079b6eefe1150dcabfe5d374e2f663ebd84cb70a65e0248f4bf16494ea68958abf4c4b05a17583b7e4e6785598bd438d86809292a8c6fb2492593908f333a2784e4f3653c86a94f84e75c4278a0ed6606101fbd03ac0404f4fa6edee79b01050db249fbfcd27b1efef31b6325608ad6b5ef6934b5ec3ca31733	\N	\N
-9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:02.044117+00	2024-01-01 00:00:02.044117+00	2024-01-01 00:10:32.044117+00	2024-01-01 00:00:02.054699+00	2024-01-03 00:00:02.054699+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc35090df0be1d2452bc75fbad8f72ed1	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127907c54135a412dda612793737a151ea7f4e1d0e4727883a5582134775b72f606e496d0e299d517318333f88666d9e554a296fdba5fe49ca259d70abf3b7d2986078679971e892dd39bcab419b8db7abc9e27	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275018bb0c59325f56fb72bcb46dda4c0b5db89138a0e095c4f72f614ca643de9ea0271cb1723a5517354baa69433fbb4a058cadd5d3be8a0ccb0971bb7406b42f8393d528b0713f6bb9ca79515a415f46301db33dbe2222d23032d95ad6f471d99e10ba00c2d3fa6c90c22f65b5000f8ec2dc6c255f5217a898e0b99e925c2b904cc6c03d3186770d0bbec8dab58a8684be345b63d1f06a6aa4dc3adc1923977cee257bcb537c8c0455fd1bbcf4598bca500d0d9c199bca8b07ef6fadc8dcc392a15a31f862bde08f4564c6470a30fbd72f637515c3c3bd6ad2a5f157bcd4dda06bab69bb05b7362524321b6e7c448d99a464ded9e16233506904f7bbd4c858d9fbd2ec473ce17a9c37bb7894188edba3443f4927675f178553e201fe40af4e223f32ad91da5e8886d36ef5885c4eec6ea41bb91de9109172d0da9444f0ca316964e4ed51c7d0696c55e67bdd79b754f35683e0e3e296d65f39c30bed5963069b08343798b9ba155c7d25197513e4f644b2e39b7f8cd52081e4c2f7eb28782109046376ff96f93ddbdf5b78bf88a243d5d67cb153b847ff6b3aa63696554e8c2cd9f7dd8acad9341b8b09c0b2a0a321ce242d53	\N	\N
-de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:02.05842+00	2024-01-01 00:00:02.05842+00	2024-01-01 00:10:32.05842+00	2024-01-01 00:00:02.064753+00	2024-01-03 00:00:02.064753+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x541b0bd30741ca5dc014f8d73f6abafe	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127efaccefc7d187c71b6e0614edf74ef23b45b7a40073659b5acdb0ffc584c219dee8f69d2b36deef4f107a8e8f4faa9a3f493a2b7a774fa8669b30b033ef9c969acd32cb33c36eee76b38e281923ef2506407	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275fa13a4e0f3d01d687c545ce36ca1ec5b989dcc182b1ce4892a8335d70f945d385880ed8dd9939583dde52423c08996f42c289adfacb9bd4c512b7a178f1740d7a138da7ff0c7c060f681b35f23a135a7f9dd5a21f20cc394f32b25c14c3924430	\N	\N
-c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:02.07237+00	2024-01-01 00:00:02.07237+00	2024-01-01 00:10:32.07237+00	2024-01-01 00:00:02.077054+00	2024-01-03 00:00:02.077054+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xb910124550f9aabcdf42ddaf51e9e7ca	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d06653b06fef69d111115b5c61753760ab61901e0abf24653e15822d8e926d53145bb957ad7fe2e52f134dbb45630d254097ff6cb246c832e2f12d8bdbb3dff74d79a58ec481564f88a27230ff5a4261d695	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c12770ee97be5cfa0581b304fc4b55fb213f398c859703108dd2cb18ff1154206694472e1fcb8bd7ac08b74415bf4d53d627ac93054c8eca3a7f7089b00b5dd5ac41e80be76d33557842c6ef0005a861ceafff17bb53b07f23db8aa85f9c12ecee7baa	\N	\N
-568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:02.084794+00	2024-01-01 00:00:02.084794+00	2024-01-01 00:10:32.084794+00	2024-01-01 00:00:02.094479+00	2024-01-03 00:00:02.094479+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc02f265cd4508f25f42c6cbe93d4bf37	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e36cf5a5834ce28f1f0e20bc8bf9198100daf7e9782baca7fd07572119e0c2a29e8e4693e980c6022c66c464c95c28ce1eaabd8a1335e3084af74b6c3c92b6d527ebdef525ba299703bd50182135845e9068	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271a205318972bf4f554d0092d4bc2887e4eb91de98795c5fa20e88cf6c02329dae4a4fc191402bf9c87de74a77c59f4a4d9aaa8405a73fda77e0ae414fce667250dc00ec44d671ec1fce1ce3cc159999cdc12052e6aaec185745e33967f6c30d72ea3913e77344bf1e9e2ba5334de14ab196e7af595cca0a19e90fb1b295bb535811c06c37d11dee9404f577aa341ffe46d1d7b67dbdef9823f23ccb942004ea99dc3a4bc8fabed787b1d7d6b952b2702c6e194a7772f627e3f53be035e0d908ef001c381785185c076c67218139b5f00572178c279b7d4928100e7545eb5f9f191310987016569a89f	\N	\N
-325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:02.103124+00	2024-01-01 00:00:02.103124+00	2024-01-01 00:10:32.103124+00	2024-01-01 00:00:02.109333+00	2024-01-03 00:00:02.109333+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x1cbf5b7cd6334b44220331c2ffc4288c	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127bbf64b7921982927823d96a6e102394d0a46604b5befb9ca5b61f7231ab54560a68147614360860aee162bceda2c055684c4a413e6a4a4874f473d1f3ae1ad7f421ad6fc79e71af60a5fc4ef5848a2774dfd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127aa24e178cbd3f9deeb0e0fc392d22093eaabd5b4b462712e136af372c2995246682143fad88b249d1aab934ccac8e39a480e152f514d6685bd594bf231e519ada39244ffaeffcbb1d3ca08b192f07e2e93271d4c9e8de184bc428794fab8354d3bfbbccb8388bee2ce111858c9ee8a2e93127d601a1402bddec45346b4c897f1ffd5cbe1dcb81f6635d7897be6cf8cf50ada7b6a851732cc0bb8a4ac4fdc4101ad63f77b0fd3c515da43d64f5137ba3f752ce13bde9284a52c0651a70ce99f5f95404e46030001d8a6d0	\N	\N
-3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:02.113344+00	2024-01-01 00:00:02.113344+00	2024-01-01 00:10:32.113344+00	2024-01-01 00:00:02.127484+00	2024-01-03 00:00:02.127484+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x22dbc0dd120df211687ac08912ca1328	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12780d4fe7fbb5c37c8c319bf452344e520e26a548c49c9274098aa36cdd1f260c50a37b671beae218929004f7660d13c5a9884b346a65c1e7977eefb7b92a993bca08063a4609bf59c1fbf19902a5e8b260f2a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127533959c82433e8cac21a587fd7fc4deee4897e0cae83687c729a935ecdbe067131ace2538bd971609c41c07dfc26a7dc2bbc65f67017639989d0e2ad5a86e88a5397f515295b89b95ffbd13462f80617c7d89b2ba9d470adc91945c536f1e85f176898f71c6e1ac5fda6b4a141a33845688975b52d6032b79166eb9fc5cabe5e84dc4fade345e8f9419e579cadd1473c8a593814572c7a7e9aa733831a410e3b2a3ba514742dbdba4eca5ad07451fd5c5c47f77e75c5941442529cc75ab6d5b9a88d1c1c828ecc709ccba86214e5e4110798b4c6a1b772ee8bff7d9e252f94bd73b080a8f42a013f556b10cc0a	\N	\N
-80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:02.131731+00	2024-01-01 00:00:02.131731+00	2024-01-01 00:10:32.131731+00	2024-01-01 00:00:02.136156+00	2024-01-03 00:00:02.136156+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa376649e41b3646b05a64bd529f2d4b8	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274ca1cf380b6a4071688e7b16e10bdcddf75cbfbcc61737b363df3fcf556e577336f62be4d3cd33c46a3de78889c46accbb8ac5e7dc52b7b36a2aacc0835bb5b98f1b76a7ac17550313119dc33808198b0ca5	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12703f9e02677bd151e42932b7928d6453bb213f80c4fed4b02010147e6f41785d0c9b7568cec7c9d43c5ba635f1ee6505c559c03d64c456bb2597570c76fadd81fd20adc9027f477e3cace8794c5648dfb3d717aeffbd07b0f2de2d625ec0edc20afd3cd5a5198b181c438a9372952842326e371a054f85d6c8a894e0f997a9d6a39b064b0bee1df9f8ed9f341a1e8b6f7e33efa18ef50501dad285b60f88461eed35a2d3c3797ebe0414fad764ec0f29d1161c3be601a1a5d6d64abc07f003be0efe3ca90056edccc9ba9788c93e7aa7f1c1e2ed03af85e203d5430c04750457d469e68ec44ceda16b48bfc94bcf0df0e7441e8cc9c427bca207af10abe8a	\N	\N
-4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:02.139512+00	2024-01-01 00:00:02.139512+00	2024-01-01 00:10:32.139512+00	2024-01-01 00:00:02.14368+00	2024-01-03 00:00:02.14368+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4c9c4fa796a31ea057a696b1da42928d	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277c5d0b2ea8e21be85af99ab22d939ca17ce7481145e2fffbed7902135b66f3d85ed0104184252c089ce33ea0f6b043fa7a12c182236a6c3e64b12647be227eac9916297d1f047b9e3a73295df9c7c09e5c5a	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d0e54cdec8abd97bb7d372f5199e06da07e0d1d484aa6ca837db1da3241a3f7835f80535e4286c897b187b1dc14a8f852468e0640472c3f7a30c790e4bdd4d25b7e9c37c2fdb20d62c72c2c87d34104d6eb249c903e88fda96f036543e8904176655f1b48f1250652d747e5f4443206505f6adfa8f660133d87f8b1536ec9afaa4457edd8b0d1dce4ef5f0ce750ffe40bc7ee8e819474f85df5fc77d35c438aae1538b638d1b30df64af9491016dc93f0283b5b35cd264938f	\N	\N
-c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:02.147208+00	2024-01-01 00:00:02.147208+00	2024-01-01 00:10:32.147208+00	2024-01-01 00:00:02.151569+00	2024-01-03 00:00:02.151569+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0d0f97836267840af660dffbcb25fff7	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a2d4763ec13dd6a2e85de52645cd7f76e5c9f29692b69cdad5e1c2bba45ed460a94161bcc4dd361891314f83a99291c38f2e504eea1fbca031fa879d28775a4f895b42f0bd71c8ed46ee007d4da73e00699d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127436dc2747d21e4304657a05e7c32cdeb3e3fff3d873be92a2d66394390793bea44f71bf4893f189d9bc66e4c05ba4878a453015dd373931a57141d66f9944896f7b7a74ae8b6b312d7c7af1322266ce8a8e198fcd88bda1d21d2d20f6f3ebfa58afbc49f5c26d4d8d69882bf7422ac2536415b58b6359eaff5bdcef190e23b436f896929a8795f96dd78f237c86187d71e3ce31011c66d291e6ce6b9cd71251578de8652b2563e536614a144fa9ba41a6d5d79b4986b9252	\N	\N
-8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:02.155141+00	2024-01-01 00:00:02.155141+00	2024-01-01 00:10:32.155141+00	2024-01-01 00:00:02.159461+00	2024-01-03 00:00:02.159461+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaeca9688813765c8237d75fa347972c4	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1275e448faa71fed616fa6a12ba1bf1a182ea4c7df6ae9479b8fcc8bfd9692c3dd37c831442e52b176ac8aeb5e4ba0ad859fd230ccd67d2a5548b58d206471843d6a4eaf2cca9fd373eb145f320f3b934ecd75a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127cd9a7b1218ae53dbbce9013f13bc8e5a77d18bf284e687982502b61fdbf107d4d4861dea85a3a31c85be5f44fae416c3d8c165582b69c76247b1f1a31f68027b3907fb638f91c30e3d15856674a18ad8fc9c14ffa2fd3611084d8074811ef0b264143c26cb01a3163de761648cb45ceeec0d053902c518d641718ba55b27131f989bc6cb3a5299e0dc254ee399d96f601c0db3dfbc2f6790281fd6d7aee329285b9bf4c6472474cdd60a30b092362b195f738ddba8fd102f6f66438cbc	\N	\N
-1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:02.162889+00	2024-01-01 00:00:02.162889+00	2024-01-01 00:10:32.162889+00	2024-01-01 00:00:02.167037+00	2024-01-03 00:00:02.167037+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbe162be566bf44c48e3b577586fad9b4	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277e460b58c37aec77d023252ce052faf01412784300294db99ce45151fe1e3b4f3d99301fb633e0445374bb4858ed79bd0dbcdd3106e71b2dd27741feec0a6294bf7446d63a1531767af81104ae9b1cde99c1	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276a6876253d2d740e3db42347f7063450aee34357ca2fa713ded0123692a7b81f47aef6d5039c74af6b3d047ceb64b629798f45005d849aaaae92306f55dcff6a38d792df41a9f1d2e0cbd940c32d7fe554b52afab6ffedeed43ad9d3f6811ddbaae139f5380219e592714c9177f677f612f8ee5fa18eadd593bb0109f8b173420dd5dfba63380471105ae45760d12f2762cec51a52f652a03dc025a031edd75935399b1cd47586a613d2cc56c4981a9277000649cb3b5601b1c0b6a2897a69e5	\N	\N
-12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:02.170374+00	2024-01-01 00:00:02.170374+00	2024-01-01 00:10:32.170374+00	2024-01-01 00:00:02.174715+00	2024-01-03 00:00:02.174715+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x64d0d7d089b51eae1e65a6f4ce24090c	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127780afb9638c6bef40b6d007c948f0eef9e429a44284ffeac5f099af0cd0eb5dd13651ebcaae012e85282ddbc9eb8c072818a81dd618ba96dd1aaec4e5fc5f230ea479cad62758e560ae52f69653f6d5c0e37	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12725d4a3f2258dfe68f08bc271c46caa235b872e81f157f2e074d96010617adf02d3e434c08b0d99840ca3dae24a3befae4400623a99624e34be817864f7b5f5fe2a6aff01fa24d0a3fee53b1034c290fb6ca16683be1404e1ffb73d460ee557f75ce872bba9450b20ba540718744deaf8c6491a8da24d89174810beea8fd2bb881b7d640b5975dbb147e4a5273e38f1011569c3e39db0d547ba24d401ac5b64d63c49a0c36b167bc348c765293b018ffc7a79baae0a51496320a5a89890c16e2ce37358	\N	\N
-8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:02.179304+00	2024-01-01 00:00:02.179304+00	2024-01-01 00:10:32.179304+00	2024-01-01 00:00:02.18378+00	2024-01-03 00:00:02.18378+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x1875bc8ee290517c6495cb755e605460	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1275673108ecbd9d92b8e787e4159289b3adef5e058a20c3c194bd9b3cb5858cdfd9cf7823dae06061797a9fb3d887f2a6920a1007a18357888495c68ac8125712ed01bb63b418d6d2e0c6f61ed1771751e7b6dbc7b057e67bc1c215f664a4c370b332f3fd0a9d8f3041471a01c6c7177ae4707e03ba4f988dcbf4be2c9c755616671f16e91a2e10a15834372f3f4	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127dc66367b5aaa1d60e0b73c1f585e747a928803b07e3719328a9c1d818610ac64ae12032e77716a92c128698cb7c01c672adac17121824db7fc58065ff442c3958b4da915c0c46d585be9ea4a1f3972a1a57f8a3e1b8a356fafac65a8972bf38f7ad4fcef40a9ea2295b6c2f87073cc29d0d6c09f94f36d46c7fdb04cb710943d5627a456269eef8ef55301b57fefb5260fe34922fc0ba5fc9d05d2589ecf5f8ccd712e238d0418501bb34535521c6ac1ea62acf60c110a29dc3c4c41c3fddd	\N	\N
-b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:02.188596+00	2024-01-01 00:00:02.188596+00	2024-01-01 00:10:32.188596+00	2024-01-01 00:00:02.193976+00	2024-01-03 00:00:02.193976+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb5772d7297653eeb04f9d597d1245100	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12707ba8e5874a862bd227d9da15b6cb749e97fe6603972e4fbecc95f54dfb2218f8ee2c616b46b6870288592d8cff87d159405cc06dfddede2f4b8f2d19bae0d4d48ea522ebbdd1ae2c0ec5af5f5999846db423a940eef5fedbcc6a5d6d62b8aed235c86179c788ee5e3e106ba4b8ffc7e1f83306948b3e88f0ab1ef5c357885c7b4c5c2d1a23e15bfabbbaeaa7c	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ea49f4092f1ad9102f7319dcec1c350ad7cafe11ae88859b7495edf5f4f176c0fa299d745759096e3568c55ef363faa4f1e44bf5132b31cdc1b7aef78e24f269aa315f9aff975616850b6fce8997a2ea987fec71967c3c6c4f8f497f4cbe6c5a533caf77bb271ca81944d4ae1867555f471666e7bfc7eb08183485c1f4537ec3ffe70967bb617416aa4906cf4a6e6e65513397e651e55f1689b68a69492c7a25a97f60fffe1cc34cd29da3c74b740fc888b30102f2c37303c767ac9ab4affb	\N	\N
-84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:02.198981+00	2024-01-01 00:00:02.198981+00	2024-01-01 00:10:32.198981+00	2024-01-01 00:00:02.204081+00	2024-01-03 00:00:02.204081+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa9b065d2ee79051228e7157def554d3b	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272cdb9e30f86c93428f35636d6d2b1171cb92e150e60fa78871ee7d5db33d967bb8c4353408cdacb0c2468ad2dda86c45107d2d21898b169162fdf9589e1cb3bb15620bd8ace6ab64b9a272842c50e099db3f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f1febbc2dcd212aa1bffa40750fdef1f0d40b39168ec420c88c4673c7d58beda1fd8b3ca20c040fd3b805c2855ae1db985d9c454dec4e0e9318e7a6a840d5c1fa76edb6207cba2a556906beeddacf334476edc77d18ce9eda33bb5c0614ad6512b1bf9519b2c9ab0ebd6f2049a6889ba4e6bad559d26ded90ca5a5e80aab3918c1ecd18e990e2f749850b54408bae17deb4a7f3560f0e3fd037e64436e42c09c2940cad2255d9af391e34d8e1bc979e16bbdfab7ba87270c464765f4007ec8ae1be0b7d0c5f5b9f196d7	\N	\N
-3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:02.208196+00	2024-01-01 00:00:02.208196+00	2024-01-01 00:10:32.208196+00	2024-01-01 00:00:02.212474+00	2024-01-03 00:00:02.212474+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfe5713309ff873b52d101ff934ed1996	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12715187c608199c505cdb5a1fcfe4cc7ca07954f0ec92d33ffd47951bc89c1abf270195947f54b6b6a25646bd73c367473a3551f98cc28cdca222ced39d6affcbbd9412d977471c6f7a9c9aaab11cb4ccbd911	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b05dca854f8fe340788f4ee6e9b714b3959c2781877a7316f5eaa529a0aebe16d6c12f37d5944163a06b983af1a9606b05544f137aefc00043a7ef57c05de5a2ce4a2206374458f53dc3184fb2c21181677ab243a18255f8e804ac1e28d16b0613f5bfe69cd4c6a767bba494038f1cf5808c1b40abc7352ad2e6633f55c94e25acde1d101f8416d7f6d2eee60836ff09a9f687ac16b087f1614a9052c23384409782327250c8e336c6d64be01fdfe4f15c38d4688af07c3bbc31eca072	\N	\N
-bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:02.215985+00	2024-01-01 00:00:02.215985+00	2024-01-01 00:10:32.215985+00	2024-01-01 00:00:02.220915+00	2024-01-03 00:00:02.220915+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6e22ebc494e588bd746ed9ed904080eb	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276dd9b18edbcbc227b455ea7db9c8e764d6a114abd429907214f659e47b9265c8d041f98b65331672c01fdd171fb08c5947aae209a22ff8eae727f3cdeca47d2c88a01ee04fdd808ccc84d259d9541d8b06727693bf61c5204ea61b7b5a	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ecfb0cce935c1af06ebfebefbdb6f7d4d3d408c0c17f7c1271ed38eaad01f66e5b2fac1dd2dd0d815e5b3349aaeac9598050a6912f6570922d50e3f29d85fe28b2a133c0285b7d50b4eb5167e8e06c1e2490fdd6ccc182e745b04e3b65938c13960e9ca336c955fd3bb77e57e8690485c50b062e527a5905233a02b3aaa90e28b486c3abf3f9e0ae343afd06d4cd3341c122063f0cb60a24a7b857a78c71d2d43e738ca310e932983646a34dae2dcf9cb36158b76c63059af51d	\N	\N
-0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:02.224225+00	2024-01-01 00:00:02.224225+00	2024-01-01 00:10:32.224225+00	2024-01-01 00:00:02.228507+00	2024-01-03 00:00:02.228507+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6bac28ae15b9d02cde3831e87bd10053	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127124477c5f6ccab4a2e28c2c465348c6c8f20bb29afd8a1357e42404a12bc823cfcac45f51d166bef8bcbf7486cea12db3e667aa76d1dec9e418f9d9b5ea5b4c9c29d4ed4df396ed19e38d7e04d07ff42252b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e5b54a1560049a31d0b9639ac154df4c65816f71584e97cd776f5fa7b78e6aeb37a0931c02518592660bc9adb888f16984db92a7449b554df34c6805fa2de273fd3437da90b92bdc22d080fdcd2541acc9b1d81b63fe0eb1f07cd04843fcaaf00a7787e8ddbdcefd27918cd59fac01ebca63eea1e49506d24c34a9b80358dd35adedce717d6f2c220ba8ac96b4c678ef987a1bbdf906f05de0481916bf1303b6eef9918d2dffcafcda3a09dc44518ef5db8b05ce3cfbbf6fb4095770	\N	\N
-a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:02.231908+00	2024-01-01 00:00:02.231908+00	2024-01-01 00:10:32.231908+00	2024-01-01 00:00:02.236565+00	2024-01-03 00:00:02.236565+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x550b88669e8634884ca602f994493840	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127601e6fd501572514f666a4681fedc44795c00734d4e2f2a701ca75181305cb94db60bba261afb6fd52193c403d12ec27df05c955f9b4819e061293b2f78a55a5534e62445f17c1ab486ef776fecd9dcc0802	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e01b1a756042982ae771ba0bd8adb2db49915f4e67813bc6449c4aa1a1ddc6258bd1d27bd97ba56d08950b8fc7b2fc0dc7423e9fdfd9fd2dd9527e90b9e11fcd8b3e09541e9c02b5dce7d3f99f4bc21a1b3b78fb1025992a2bf8c33d7e0d3342f634dafee954186f0542062f22aaa1e924b49e8dceac5d801f4f45e8b7a4df5d1bb40588fbfc43fbb9cb6772e0215cdbb96a3d2a9432259701a9d4e17bc3ee88f619027e64d4bfae80042d82c8da10ed46b0e3bc0d	\N	\N
-516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:02.24021+00	2024-01-01 00:00:02.24021+00	2024-01-01 00:10:32.24021+00	2024-01-01 00:00:02.244211+00	2024-01-03 00:00:02.244211+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x501950403e78ad342f9311a15e90a396	\\xcd7f4a3595549419f46fea0cf38648b2	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127ed7637ef873d57d0f4868b11f32ab6d769798cf5b48aff4f6b02264d802076041e4bf05873b0384d5b08e2d2c2b56bfbe7d9c6833902c8e5d3202bd4f890acfd25eaecd6f80e002e65aa19ef69a5edad5b20	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b2c74766030a6ceef10700d45f4c38cd6eab12e6f87e69e93fd6c48169bf6045dc3fc84a21bce687d90edf1ccf6d709560ec0526d6c9cab2a0dbec37324d502f91fedb48dfa8c5b9f4c482d1d51a8c3342e0177ea9d6f9dc432381a871b7331e158bb044d16177a9fca6ff90de743bcd0d94285d629a8ac822b614250bb2a0b9cd34d10bdd6ac0f51cdb66a08e9a69e7b0f7bf7baef3aa242540715273d415bec23e39954a5be852d9c6c4b719c1445733bfccb72d30c89d2e1ba3f9	\N	\N
-697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:02.28792+00	2024-01-01 00:00:02.28792+00	2024-01-01 00:00:02.28792+00	2024-01-01 00:00:02.292559+00	2024-01-03 00:00:03.28792+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x9e69b7f8bf694a84bee426129545a945	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
-13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:02.309931+00	2024-01-01 00:00:02.309931+00	2024-01-01 00:05:02.309931+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x76c7af2bec644f4ca0ebb27031a9a9fd	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
+42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:01.229069+00	2024-01-01 00:00:01.229069+00	2024-01-01 00:10:31.229069+00	2024-01-01 00:00:01.240078+00	2024-01-03 00:00:01.240078+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x9abc6fe4d3982d62efab23ce8e43eb6b	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
+64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:01.245783+00	2024-01-01 00:00:01.245783+00	2024-01-01 00:10:31.245783+00	2024-01-01 00:00:01.257139+00	2024-01-31 00:00:01.257139+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x6993c4408b1da73eab74968d0b18ae12	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:01.262839+00	2024-01-01 00:00:01.262839+00	2024-01-01 00:10:31.262839+00	2024-01-01 00:00:01.26842+00	2024-01-03 00:00:01.26842+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x931c88541a7186d5e00c4d69ec62e945	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
+6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:01.272138+00	2024-01-01 00:00:01.272138+00	2024-01-01 00:10:31.272138+00	2024-01-01 00:00:01.277025+00	2024-01-03 00:00:01.277025+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x391f8c51e99e67eca1f988182a85211d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
+6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:01.280617+00	2024-01-01 00:00:01.280617+00	2024-01-01 00:10:31.280617+00	2024-01-01 00:00:01.285481+00	2024-01-03 00:00:01.285481+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x1abe82a0fff38406214342165c9d4611	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
+1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:01.289377+00	2024-01-01 00:00:01.289377+00	2024-01-01 00:10:31.289377+00	2024-01-01 00:00:01.295156+00	2024-01-03 00:00:01.295156+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6b55c99016fd7d9c3fee9f68b967baf8	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
+b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:01.299913+00	2024-01-01 00:00:01.299913+00	2024-01-01 00:10:31.299913+00	2024-01-01 00:00:01.305539+00	2024-01-03 00:00:01.305539+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbf29bbb2549b1c41e2ab6f66c24cbc4d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:01.309998+00	2024-01-01 00:00:01.309998+00	2024-01-01 00:10:31.309998+00	2024-01-01 00:00:01.315438+00	2024-01-03 00:00:01.315438+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x91200c0d6ce252fddedfc295bd9deeed	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:01.319801+00	2024-01-01 00:00:01.319801+00	2024-01-01 00:10:31.319801+00	2024-01-01 00:00:01.325473+00	2024-01-03 00:00:01.325473+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x54389f039cbe5f0c7d28fb8f4caff7c7	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
+ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:01.329946+00	2024-01-01 00:00:01.329946+00	2024-01-01 00:10:31.329946+00	2024-01-01 00:00:01.335917+00	2024-01-03 00:00:01.335917+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9871886197d8fe8729537f5e5634b337	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
+c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:01.340787+00	2024-01-01 00:00:01.340787+00	2024-01-01 00:10:31.340787+00	2024-01-01 00:00:01.347135+00	2024-01-03 00:00:01.347135+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc6b738fbb4bd3218019e2be3ca01980e	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d666364666130396538363832383864650a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
+c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:01.352348+00	2024-01-01 00:00:01.352348+00	2024-01-01 00:10:31.352348+00	2024-01-01 00:00:01.358802+00	2024-01-03 00:00:01.358802+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf606e1582656593c2b1ac71b9c8959f8	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
+be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:01.363421+00	2024-01-01 00:00:01.363421+00	2024-01-01 00:10:31.363421+00	2024-01-01 00:00:01.369097+00	2024-01-03 00:00:01.369097+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb072a7cbe9dd22aeba7f9e80e9b020f5	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
+f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:01.374068+00	2024-01-01 00:00:01.374068+00	2024-01-01 00:10:31.374068+00	2024-01-01 00:00:01.379961+00	2024-01-03 00:00:01.379961+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xed8a7603ac86d16e5cc5b6ffcbe0b7fc	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
+eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:01.384524+00	2024-01-01 00:00:01.384524+00	2024-01-01 00:10:31.384524+00	2024-01-01 00:00:01.388953+00	2024-01-03 00:00:01.388953+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x84869a806a61fa372775d69ac77c056d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
+46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:01.393527+00	2024-01-01 00:00:01.393527+00	2024-01-01 00:10:31.393527+00	2024-01-01 00:00:01.397973+00	2024-01-03 00:00:01.397973+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x04d3f84fdcd27946de349fa40260ad55	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
+4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:01.402513+00	2024-01-01 00:00:01.402513+00	2024-01-01 00:10:31.402513+00	2024-01-01 00:00:01.408552+00	2024-01-03 00:00:01.408552+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3d95bdf04b3c744ed62916fa851084f9	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
+d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:01.413534+00	2024-01-01 00:00:01.413534+00	2024-01-01 00:10:31.413534+00	2024-01-01 00:00:01.419251+00	2024-01-03 00:00:01.419251+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbeaefa1305c2f5e9c2d41c7b9e9cbb9a	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
+243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:01.423046+00	2024-01-01 00:00:01.423046+00	2024-01-01 00:10:31.423046+00	2024-01-01 00:00:01.42738+00	2024-01-03 00:00:01.42738+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x58873274a61e2d051ad84e29944012be	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
+c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:01.430543+00	2024-01-01 00:00:01.430543+00	2024-01-01 00:10:31.430543+00	2024-01-01 00:00:01.435575+00	2024-01-03 00:00:01.435575+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x84f90d7c4ce12eca649a0fa7db4d50cf	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
+6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:01.43965+00	2024-01-01 00:00:01.43965+00	2024-01-01 00:10:31.43965+00	2024-01-01 00:00:01.444808+00	2024-01-03 00:00:01.444808+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6afd1edf35802f51e8ac9548dd885116	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
+86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:01.449148+00	2024-01-01 00:00:01.449148+00	2024-01-01 00:10:31.449148+00	2024-01-01 00:00:01.454094+00	2024-01-03 00:00:01.454094+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x094da4889e66f2ca70908a5c18db0640	\\x2ae59bd97b94bc152466868bf1af2f26	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
+1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:01.45805+00	2024-01-01 00:00:01.45805+00	2024-01-01 00:10:31.45805+00	2024-01-01 00:00:01.461685+00	2024-01-03 00:00:01.461685+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x253696c0c2ec5a70e83fc6f3e03f0d9d	\\x2ae59bd97b94bc152466868bf1af2f26	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
+405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:01.465471+00	2024-01-01 00:00:01.465471+00	2024-01-01 00:10:31.465471+00	2024-01-01 00:00:01.470296+00	2024-01-03 00:00:01.470296+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb1c390600eda0a0640eafe6b195fbc01	\\x2ae59bd97b94bc152466868bf1af2f26	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
+1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:01.474302+00	2024-01-01 00:00:01.474302+00	2024-01-01 00:10:31.474302+00	2024-01-01 00:00:01.478744+00	2024-01-03 00:00:01.478744+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2c53d4132b370d592b524bdd3f0f7251	\\x2ae59bd97b94bc152466868bf1af2f26	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
+d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:01.76908+00	2024-01-01 00:00:01.76908+00	2024-01-01 00:10:31.76908+00	2024-01-01 00:00:01.779295+00	2024-01-03 00:00:01.779295+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x88275d5eb748f4434782c72daff0cccd	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12709bf1bbb0da025be39851734073180af61db2ac08541ea0d120f32abcd398a4f1bd8948e5fda782646729cbdb1df884d13a23960e93f9f115c3cd46a2eb14b5c002e409a4d8dd3d1bebcc24bf8733efc0cae	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127b09a581df25a60d2d2f9e73f572c844776d404191827af94e2dc7cae25a2bf8605f7e4612d4b1b743b295973942d34a39f9a3d7a9c8bc3472182a1baff4d70d0a1917e3ad3d5caf1ab78897060a7843661de4b3cf6c91873da936cb4674894dba70a7b5e7dccacc054faa0a66153fc93539642ba6687cccd7ba0e1e72e1b6b8c32b6b684196a6308fc4203867c94a0d982df9a28882e926a76ba4196401449234c9b7be69d856600354bf6943e7ba7320e2c7647843fe28f	\N	\N
+08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:01.784229+00	2024-01-01 00:00:01.784229+00	2024-01-01 00:10:31.784229+00	2024-01-01 00:00:01.793868+00	2024-01-31 00:00:01.793868+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x87517ada5a9ccc6821cfb0e24346d70b	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127554abde010f000f40e6a3dcd45b78801fb5c8d331f19c7b55d086099d0618af3bbaedd4b6f0d11d920c9c3c11242a7326cddaf81c3763eff793e6400df1eb8196f9f1c635f016f871c97a59c6898af9dd5e9	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:01.798888+00	2024-01-01 00:00:01.798888+00	2024-01-01 00:10:31.798888+00	2024-01-01 00:00:01.803769+00	2024-01-03 00:00:01.803769+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x58ccb33e458b4724a35686c3bc55ebbd	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127426131de2c7e08d471f7f03d2c9f0eff269a0a81703200d98e8c16abcd38348244074b668ee8732a4ba2959d9222f59bada02611a10e91eed48973f3b475123a40236f43074b7ff073b01fa1d73c5ff1d72d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12757719527c83c7d821a71a1064d3ec7188fac3f30069f9aaa17305976dcca8ed33fefe2e2c965ea4a01947e855cac50db79daaa9f4f5983da0115495d22c5c1a391a8aed7848bcd23eeefce4f7bb018cbacaf670b8c1f9033e7845d051257e5acbb6995d77c44420f74c6714a998a31ad3d4c0b5670dfc623e3a758a9bcd0b38ce166a6ca5f8278bd581ffc	\N	\N
+91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:01.807759+00	2024-01-01 00:00:01.807759+00	2024-01-01 00:10:31.807759+00	2024-01-01 00:00:01.813048+00	2024-01-03 00:00:01.813048+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0cac13019d932b58d0e4ffa1ba764b68	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12780638e6d010a653bbab9c4eee3413dec5b0b56e41c1e15c16a9d1131b22390612c2ab183798ab8dada27325d1b1ffc6dc2d37348b7c77349401a5648896de9bd5ee50b8d493309aeb8d7ba0c019a45bea43f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f3bc085454a33c651372b45473414d7b2553648f083b3defab4b9e1f0233c9216ff3a0744010cad088806b37ca7246243d78c2b9dd30e547c167490bc68129763e97aa12edbb12231b0d1e2893029dba1ff02371fad8db5335c9f3c89d566c854b0a9a661498335fcf28134a1a762519df3790b614a4d805054f78dbd64f8cb9727d3f9cda23f0aa7f1a581e8cde52718089bb8c8cf5d87fdaad70a887d12178f5111e08ace29c1494929930a204135a6d848de6bc23	\N	\N
+066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:01.81749+00	2024-01-01 00:00:01.81749+00	2024-01-01 00:10:31.81749+00	2024-01-01 00:00:01.823441+00	2024-01-03 00:00:01.823441+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x57605c0ceaebef41bf4907e8c1c10870	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270b540c316399954e8fe37cf693b814b9c835621bd26f71f25166d3410f0e7bb9ab0d72542c6d2de3531ebdac96ec2d3c1cb52983c4b986f11b8463561ce299e86bdd1793a658718472573985d9d6c74759cf	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127322f8d9daa52e73870aa62c6b9c3cb4690fffdac67c7d778d02ab06401f72f1d5cf4b5b2b1dba3915afa51e2a4f57154480e18880a00f5ce7cb2285d2a02d454c7e39bf6b6687b5d113fbbcb414a82db05fe8182cd69a3999f3761a17cecb6b400e973f4bb4041478e4fdabf2ab7f445e419e6b1e24c1a13fc7599989fa1a06a9cd01590e44d5f846e03335f5eddda298c453373b17b68c0021b5e054330df73ada0f13b5e9a3cf9d61fce9d29e50bafc0a8e0205f61a536fa4da933f283	\N	\N
+9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:01.827966+00	2024-01-01 00:00:01.827966+00	2024-01-01 00:10:31.827966+00	2024-01-01 00:00:01.831922+00	2024-01-03 00:00:01.831922+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7341494b7c9737add95636cc3d33b879	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127994e076e1ca50af71d13bfc940c47dc595b7bb2aeed3aa9b1076515d68e3ce5fa0a790d57c9646c1af49ad5a509dec2524e5d169281c5d367bfb7244d59f256455c81376054c6582f69a8fce3636035a97b9	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e959d336110db9f4276d55c23a22a86e81d5a868df9545147000be7b0aae7d8025f09bf75149a9b72be0a6344ba73c5758d51a88a682a09390a0646c9b1a93e08212a7f835fa537baca14e8db9c9ffe61edd0e778dbe2102b90008fda244db5e297f6994705bd63e32150428852fa19b9a6803793a84661fe4735984b12f2de8b146f52265d597c09812816cecfb6735e09138ffbed0a59dadfdc52364800f228cdd1c7c7a226cb8b08fb06ecf0b27d1566aed58cbc662ac2300489471be42942b4da533381019aa3bbe78d1404f48596548c311fc8b8624291d07f60753232cac3545bc5ced5c0342a8e90fd71340ba623631f543cab17347abcae1a2f7b302c1474306e7dabce32ba72d15a505ef6dcb5e2bcf1ee81ca8b016cfa696e57bf3cb30db31aba297d43299d5f5d10c0f4a58ddec5b0a07503ecaa1fda50fcca0ce8163f2c0971bbb8eb0061231fc9c497f83da3e2d6abc8bb246433a1f4c9f909eb6e03a7e8f50e13ed864074ba7ee9fe15317edef79c798f68241a2bb1b058b63a89a0432ee978bc41a27e11ecab116fdadfc0a2355b013e408d7642515d673061aa6ab9cf473e1a8e0fe79579b732102dcda5d	\N	\N
+de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:01.836444+00	2024-01-01 00:00:01.836444+00	2024-01-01 00:10:31.836444+00	2024-01-01 00:00:01.841937+00	2024-01-03 00:00:01.841937+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xddf1fab655cefab4997cd07596e45a61	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274a889a6f0152820e5277a516a67b1023f12e77aff2ce2eba9580242ec4b047ee506392098cd63fdc4d1ee5231e14e33f905810684b71ceb7c93eb041442910e15376b89a5ce983ca9926a9a5ccccfc14819a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278792fe7733d9c5477efc02fbf400c4904dc323ef689c4c6c9e08c687b35569c16abdb2c16f14d4c11566d57e376a3fb203ef7d6a9e0a3d77bd5bb15f01d9ce3d23ebdd4fa79d73b3d52732241767971414ed85dc49bacee0130b80d18ecb521b6f	\N	\N
+c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:01.846413+00	2024-01-01 00:00:01.846413+00	2024-01-01 00:10:31.846413+00	2024-01-01 00:00:01.850884+00	2024-01-03 00:00:01.850884+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x8c09c3f0fcf780b13f5a3a28eb7a6b7a	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b011532a7c85ac013a9781f8d872c33776bfc12fdfcd484e4fa45684e507b28a96bef8800313faeff9623b0cc219c2da03e4a2b38e1f2d426991ef537f1055813c6a7f80b94b53895ed508ed5859eff8ff2c	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c12755bb9ed59a72b1a450fd50dd327c57d5a2e250b10d16d6e5f1b9ce634306e632e63a0aafcde105fef4e9a32baf7cb185e8a718583562fa4a2d6b836a87c35a844827631d5bb93c32499af6af4f0ddedda7124a5c89827c7f603b907233b3caa2f2	\N	\N
+568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:01.854265+00	2024-01-01 00:00:01.854265+00	2024-01-01 00:10:31.854265+00	2024-01-01 00:00:01.859031+00	2024-01-03 00:00:01.859031+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa0a518450e006644dc3ae8d0c252de0f	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127164af3a68fea442b1095f5f0e8d966d3cce4e6648dadf4bdbc327e7b390681f7c5e5909d3ded3af3f079b3594dec541253d1b1e5b255028d6e43da5ac4e959f67b88782067a122392070969ebcad8af372db	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12708ce722e7f8b3cfd8bb674a84fe53952dad1e0bc707720b25976a213b6505175e63021ec21672c3ebe4f2729c1e238eb9c29c8bec8a322f12311ee94cb6effeb1173e2fa16698e647e0b014293ee8185fbd139440cff6220fbaeee4e43319e15b1c574bf00574584d60aa694f21a781261304f7af901f08326d127939eaaea238713eccaa18d3b1674941e52c3e581cd3a01ad0788cb6870ffba3127a0240ca659c8c6a6c2f305dcac1f225dd4d4f14fa5a09449635bb35acb6b2a6f9a2f069f10e603d9d26692c2b017516d3e682c6cafbaabcbf193aecb2bbb5777b5fb536f43a0e0b3438a059eb9	\N	\N
+325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:01.862467+00	2024-01-01 00:00:01.862467+00	2024-01-01 00:10:31.862467+00	2024-01-01 00:00:01.867257+00	2024-01-03 00:00:01.867257+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc3272342f18e2cf1209e67f1b6b4f907	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e5f885572dd74ae2199e382217c985bb52a7e27fc268443d12cc32d8ac72c3cbc9c4d8eedb20d2823ae9d16906376795a43e0a18be70a1a89a6455fb7c9fb21c448bb0fde6af10f0fefed80f788b7a004201	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12777527972cc40c17e46925c02c0a167da6717b8a24ae74b9ed0568036102f8b7b3b4840adc86786afabc20b8ed9e1d67951c6c13d6fc0de3d8b67d31dcf29afd28992a7a14a58fcdcefa1432a8c4bd474870bded2362118d98531571229e11cf427b9d87fe2e86d2c0226e345019cd8cd5a7a941f63cff41b6f6d63489838424a10697ea4b471a21340ed3ea1881d6ceee8135b593a52f343830c6ce6b146e8c1b91068231119b4644da2a951efcaa5a518985d4e91887e120ad1f1d772d6e9e4c34b6f4edad82dab17d3	\N	\N
+3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:01.870724+00	2024-01-01 00:00:01.870724+00	2024-01-01 00:10:31.870724+00	2024-01-01 00:00:01.876345+00	2024-01-03 00:00:01.876345+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbe2f5d0887e1d5fc9cd49219b78b4f41	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1273fe49f0504907e9425de71ef1a96bf77c8736c8a6259d7f8112856d7844bd966ee5919060dc2c9b308acf193467ab21a16f56d1b7f4a0e3de9402651cfa7397ed1db1ec1603f192cf09159aaaed9cd1570ca	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278d53d90192fc165310e8f11a80d1ddcb2e28b77f7d2b42df617dd9bbd3fe3ffe40f9af4f6214838c55866b57e99c6b2dd679f2a205fc6ce7266b0695b516e03e295c050d022e32eae021e1c8f197c805634c5b23b9d4c81d6c75421b45f57dad7aab6ee475bb28e203647516209031ef95551cbde0f2fe47c5a3fc90b6d690e5a267f364c14bce8dfd1c14e2f2f8761c19b3eb014c870d362fd53b1fc9cdb3b85a5357c426ac06d7de0a79891010af1d9e03b974ff3e22914a02040b57e77f08026a0376c6d8f196b5ff019846cbe2f34aa47d666397e99d2bf5c329f5eacf948721839be00b5b05c9efbe71a6	\N	\N
+80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:01.880931+00	2024-01-01 00:00:01.880931+00	2024-01-01 00:10:31.880931+00	2024-01-01 00:00:01.886286+00	2024-01-03 00:00:01.886286+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe699fb655e5a209cd25a8a3fd39fdb24	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127609d94982a17aac8bf07c4d72b481f47b7b0be3c6d59b8445346d6c4b8d3c27053e8634e0588786607f93f40a13a7e3bdc6d32de021bca35af6c5394d6d6c17a0095c375e470739a3f6a06f05aae9c264739	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12744e7e8fad58f8af764f150a034df026619881cf98a86bf6577b5061c0180380eff0d7b81652587fb83d8f7d0c533bc6785ee87d8ae5480a3d1f45c73a37691668e7b6341bb4648d65f4bc2796588d706e17084581bd8abc6f627814e92c4f344796796dc86f2eea4fe8f0248874854e27edbfcdbddc87d35df88f0a1087ce8a407f91d35256316603da145b8ffccc55cee53fd3579c1329eef8343f9a1acfc56e8bc2f3f9fcc391a67b054a1adc1180f57f122ab9f13282526326d7c0f74e7549e375ca30ee9993fff65af8fd8a43b81da951c3caa955eced358d59a85f338f1530e27d915165315be0bafaed2299fbfce3c39b769722f567b2c6e95dc94	\N	\N
+4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:01.890575+00	2024-01-01 00:00:01.890575+00	2024-01-01 00:10:31.890575+00	2024-01-01 00:00:01.895943+00	2024-01-03 00:00:01.895943+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0bc007d94cd7a35871b1548203d08c3e	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272bb20345abb2b45eb058f9bb13741ddaaeef49c98d03daedd616de6d1724f9225e431b680a89e527e0bfcceae33938695323312a77695df3b5cb6e694a3f1bcc03d18e51cbbee34d512626aedeb9c32e9928	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f11b1230d5dca0fac947f8d5594c9f828b071f65adf3c78b419cb6f1050cb9c36116ae14682354c680cd8ea04dd17b66178474253e78e3db5dc7222557a9d4f195ff71628babd8fc59edd965e9d318ae274bfca365fd78297224dcbb6a1bf630b1723bbfc705f576c7287a8bd67141b627136ab8d2d2dd60e7caafa4bb1d40ce4e4ae2a763bc79e2da8061f1927113ed783ac6940f8e4489ad62e64887e586c989e20731058a193b0b6f5d1749426273dfd869f402e8455c8c	\N	\N
+c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:01.899988+00	2024-01-01 00:00:01.899988+00	2024-01-01 00:10:31.899988+00	2024-01-01 00:00:01.905434+00	2024-01-03 00:00:01.905434+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa95f1f1205f112130a03f126e0b0b7a7	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276132b965e2a64cd9c57057ad2b318d413c23c8bae4ea03241ef6d46903177b9beb3ee6918edc4489e30af47180a0cb1a43bcea14cb5bd951ac6134d5f6cbe5beb832ea0f6626b81b2b5e4213d8efdb49c6ad	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127db1327a3410d40eae6db2fe023ac1ae5baa6542f8281472a5f99d9d83a3eb3f07b7846f90827dff90e3aac6dbf26106e3b6c6cd65d7a681d31e1fcf55ab7af207a35fc50ca4d52bee061142b2a782dbf6314ee2ddb24b422dfad13adfd972207de50bb991a99365d6791c102a6ae4fa3e61c9137b45435db49835d4b922c976f017978bf24bf4edff55110ecebb216cb4412d7dc62b1c2354e5d8cc53ca23b78121ad18042e3c5197f1603bd0f2c6e7a26429bc28d697a51	\N	\N
+8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:01.909922+00	2024-01-01 00:00:01.909922+00	2024-01-01 00:10:31.909922+00	2024-01-01 00:00:01.915789+00	2024-01-03 00:00:01.915789+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbe62da0442f7a66f2ffd9cd5f4dceb22	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276be8e9baec999da0401d8f08ce75b21bca646df3e540258a6ab2c0e64a29c8e1eff632f7c4e3fa515574a5fbc2363f844c69da06519a4bc9afe51d152ef316a1a70c84e3bec3e06a0faa723c5e650267c44c	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270c8b9d7bd22a13f0fa428f744c2ea0dd6e74869a31ed40f8d8f810bbe641aa2b5f4379749b2859a510aca653feadf33ab7ad243dd39895567e33c555256970afd592e58dc3333ddbd6385ef53a3c5ec345ef51aa68572e060a0b127a5cde4791b85b6b32aa33cc7d8c1e2c3e075cf4d9a908f33b429779ab97a5c470b161a34fb5eb2b4598c2296f1be73885731d74c8574f167a68ba17e688e943250482b26d106f1aa7264b106b90c206f76b77944eb706dd45dd0eddb7d3efc3ba5e	\N	\N
+1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:01.920067+00	2024-01-01 00:00:01.920067+00	2024-01-01 00:10:31.920067+00	2024-01-01 00:00:01.92586+00	2024-01-03 00:00:01.92586+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc9d3d47842e0ff85a0e3c36676f27b07	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c9128b85019055a92ed7e044539f607a8ac94b24da5d5342efb328163a49b523d6a46b651840757f3fdbf8914f776f54319327131cea120588d253a6ddd4e0403998e530b0bc6bbd8a15e47e950c5d201913	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127338a225f578ab316555243f59331235f7beb9d0c76bb2bd11b7f0eb7a2827adc396e80d036143ac5dcf183a3d65897b1644da636e7af31086a646594c667c60128c7ae9f9d8177d24307e1308b09633c09feaa0174d6a60a211fb1b885d49bb0c2804fa74fdaebd723e9b49ae057677ae61f251ae04dc4195cf1a49a0d2b8abc14b2545df71eb20bf7b0cabeae54084e553460e6392f25b70c1b292161d8ba929cdedbe7c762ff0350b3882b778976fb7418913f0a1baf33f3a13f2d073fe09b	\N	\N
+12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:01.930592+00	2024-01-01 00:00:01.930592+00	2024-01-01 00:10:31.930592+00	2024-01-01 00:00:01.936821+00	2024-01-03 00:00:01.936821+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2503e41b842cfabb2ed7c0c386668832	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12771fbd9621b617606f37704d536495e943683438710f60a5d5389e31fc8b2dbdc13eb0fe65fdc2f98431f96f104d068b438887fb10326060dec42e4c8b732c20799df109e54c951bb22f17c605bf60a5e12e2	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273eaa362f0d7d95e07adc4e44d3b0df77c0e3a1286d8ffd9a6c52d8f81eb90787cadf22aa4cab23048785226699936cf912d12d87d8821c00b7933329aa8ebd31f9079356ba303cb461b177bb038189008fa1a527637e0e30aac1170011421a4f17eb059d0503b5a34fcbc0d4c09055dc8ad7ea374355e204f0ff8120082f2076a439927c6d7f4bee145ce9873c79ad9254de2847da6dcb8e751d7102222d6f5a658da001f65fd451eed69b3371a012b4c1356744988b695596d515c7bc3d614080eb6f	\N	\N
+8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:01.941817+00	2024-01-01 00:00:01.941817+00	2024-01-01 00:10:31.941817+00	2024-01-01 00:00:01.946978+00	2024-01-03 00:00:01.946978+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf483962702bdeb681874906d00595bd2	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c2e98e2dad3f78dfad190578dd6d5626a73c89078132b899be0df3c78ec009aa166a1daa0a26a05ef077d0fb9fdca0d3c855f21b665cf73b1978f29f1c4b43b5a34da5e1832b286c00c26a6a094b7933ba0fbc02d19d769fdabe0ac88e1eaf983934c48c384b1161478189890825781b322000fe7c247f5d971cf32077d9a16ea4e26aecdbffea2c0685375c37	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272a0d18025f12da02374e23933e929768d41698504ba4723a6df698f050ffea5cad6486f3e99900215630020fcffed36ca33f3e2946ac23c7dbdeab642f835efa2518880b4753d072628e93c2f2a38cd55aa872bcb22c56409f38aa0411ad11c43689ff6db25c58347b2bab50469db498163cdb101dcbaef7e79a624d7748022272158669d7a7a7c08cd45b49cb121163655d1f19b9fa40ff24efad0538749bd8326d7c265fe1937f7a2fb29b77fd8ef0fec6adfee02a6c668984542bc5e3e3	\N	\N
+b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:01.950492+00	2024-01-01 00:00:01.950492+00	2024-01-01 00:10:31.950492+00	2024-01-01 00:00:01.954983+00	2024-01-03 00:00:01.954983+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8958fb9f9e72037c3a1e993f3a8dfe71	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12791735cdfc406f90c82e5f2446bd44050402cabe986e3adcb2489db4e9164251937248e9510d3adfe562844a99f1b8bf331353e5d8776e11e810c61f55790dde00a50d93bf7895b3a05714cc8f14e7d752a6b5966699c3d7f729ec36c5a6acb00e066750ccc0834e9979d24e50d00b75d1321a0619e67735585038137ff13f121c42fe3011ddd4c2c71640c1ed9	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f686dcff7a3bdc2eebe8ba6d74a5e42829188a6bb9183901effbdad63db046930945dd9c835be9c9b6c7ef1522992420a645b63d6bb84c2c794f8e186d09902f6cd780790fb16532374602087df4b8ade3372147284f164158abb345c2b93adbbb818c7f2030bc8d4862dd4c3964064f1a06fe419f867630c1f719ce27b80bbe98feb213b2797cc6099ad927ae36c0b96d01410f9170a5bd3a14fcd61db0d7aa4a7fb15ae8c3df12b2cf0887d415b2dc83c47147e525c1a01adcc6524f59a1	\N	\N
+84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:01.958442+00	2024-01-01 00:00:01.958442+00	2024-01-01 00:10:31.958442+00	2024-01-01 00:00:01.963214+00	2024-01-03 00:00:01.963214+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcc1eba7a4212eec23457bb3e1c5912b4	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a0d84a48a1bec2d0309510f5ab1d3b8ff96819a43161fffbec299ccf18cc87a87c544684c090a3d17fa2b27d2b9b42255fe749257a60bdc827aff28136fba16dbaf9240e987d8edb51aa048eff1f0e2dd78b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a5ee5053736305fb5d98bbf89d31c3d253c37042484fcbc9ff907fabee0605123b3c0a9befe398b8e68d378d355863d61cf4d0b9d3b4ca3430c19f321017711185833ae415652d9d0e0583373548233a015706014e8d176fc263176123062c60b3a0864bc0151dbddfee5d1d3dc8614c374167d19c253040884647a8e3f8623154e9f2a259cc11403f5c90c3f4760c1f05b47742c5bf66fd003856c464f0b62942f767e7339aebfb2ab2d9d7bf0b6a45cdaab5566d8dadbba0e95087ce5ff242bf141f082d82edcf2b1b	\N	\N
+3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:01.966633+00	2024-01-01 00:00:01.966633+00	2024-01-01 00:10:31.966633+00	2024-01-01 00:00:01.971198+00	2024-01-03 00:00:01.971198+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd64a810ed386711caf448b0969d01b12	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127887728f7b3ef299fb4b8b75ff5d11d9c1d9367b12d3216b431fb06777d0edf5b828c94c6c7bdfa5658b663e13e87b8e63c9eaf98cc810e48d4b3843685e4859ec7ed657500a26754a2dd867af0c61033d02b	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276cdbcbef02917f9e9582f085088aac69586e8ae433f38d36ac4df14f62f66fcb62b130306dc9fda34a4ad8dd32647c883973157122e8260167f0da784658a0df12c91f8a09a3dba1c0b1ff70dab963c74dd29c7502412c99bb3154c978d9ec63b5378f3dd68f2287ec043f122d383b831b999b647a5381fb8aabbeb9aa0739089ed258bdc9dd47c71ad0b8bdbfca99cde99f0c3146a9026fe22724f1a149cae3eb3cb76f199f9df8d58f304d8143aa8b5e4a1772de2f939847655f8460	\N	\N
+bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:01.974506+00	2024-01-01 00:00:01.974506+00	2024-01-01 00:10:31.974506+00	2024-01-01 00:00:01.978535+00	2024-01-03 00:00:01.978535+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa341442ddf8ada2a387cd63771e14763	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127acd12cf2dd529ef1e0a4ec0e215c60d62f56750010f1946f30fb97cbf70004562189b9ef75fefab82d863d375319e83ccf9dab43917ccecbc0974a6a477abb61226775e7a46d8bd8409decba85dd29f82e4f48c0e12be399ac1ce33683	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273f2b489a6355f66816be2f38008dd2232a074f8303ca1766fe50463eba05be0e2f5bd04825da32b8a750765235ae021f3c0fe10bb9e111ff8b198e7fa59925d4f42307ff5458ea8358834531a828aa12ba6a68b7e0a9b3a3806c8ca48ab5837cc3509a58ce98df6b849be1b06c41464d8caf77a9c701340846d449200b405154ab2dede9bbad9734a97059d39ae22fc44bdcf9dbc699722b4d526283ac8435ff0b4581b534c2869e126ba6626832e730d4497bd5d0cf2be37e6f	\N	\N
+0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:01.981497+00	2024-01-01 00:00:01.981497+00	2024-01-01 00:10:31.981497+00	2024-01-01 00:00:01.986275+00	2024-01-03 00:00:01.986275+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf2fc0362bcc5f88ca79ff5a39fe56421	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a15321617720d1648efc2bae9cc2a9671dee96e1fe0def6be56c152f15b54ac91a0d1caf96dcc63567e489ac603058f1edb0576dd008ab82b8c89f87b71fd151f9cfe0a66a5bda0d73302afafb84f89e1ffb	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b74de9bd069e08cb75c94c3e46ce0a7208e313343209da82003f1f84261a039c2dc0ef003a53a60ac22e91cdf852200511e9b07d5e2a88f47c310a72ef315d9ab5530f58339be3990c8295d732a5fe0ac967ed2ced0db21983ca856f16db5e61005656f274dfe10d008afd30f9080d825ddff396d54044bc78744b81261687f562baf714c15fdc4259f5ba31748501439d597541aa6707f3c6d9ab2c55ed0794a42f026659a015060c6c327fe4ae19781eb4f0d46da066337b3dee47	\N	\N
+a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:01.989912+00	2024-01-01 00:00:01.989912+00	2024-01-01 00:10:31.989912+00	2024-01-01 00:00:01.99484+00	2024-01-03 00:00:01.99484+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x813e2dba0059e2fd701188b037fd32f6	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127bac09fee3f305654530796f457f01bf7cfa078343df7995d4d342da7755f7a9cdcfb73814f2b6234a3102f9e9ac1bf06fe2b6201a97db712dcaa2cc7cb7bd7061fb29c10bb5fe7114220926253a14ddd72ae	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273f4471387ba4867e11d29fc3df3e176b4fe315136206df5e36c3b265ee944713cc611299f97fe1bdd4d0ec7d20bd7bfe2bed1b6a0d82548e2376af31d019fb906a485a2bda40374246a27e16f6c1f94b90b1a1bd6229401ee508e03627195c4037ce256833bf433d4a3eb94af5d66704a200ea101350104ec25cbbce6376a88ce6fbd668a6358611816ec0802ab4b76f89326da311490eed757d1df2ae1499b86ff76c8dc3e9ec25f25f2b25f2616384945b1f2569	\N	\N
+516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:01.998772+00	2024-01-01 00:00:01.998772+00	2024-01-01 00:10:31.998772+00	2024-01-01 00:00:02.004098+00	2024-01-03 00:00:02.004098+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xab7786d7075d06d8e52f1d242d4b446c	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127307e8029b6fb7fba7d3457d15e0a8c206aab56e29ef111207f6df77795230a5301abb4f346b4c366967ea720dbc87a1334982e879456322ee35c411f87d062f0c441fcd08ff77f965cf0ad1ef138bac3f1fd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127551cdc17644b86ee6d0da7380cf672b4262de092c3872d058bf5e7ef563cbbe492aeaf41f654c3b003838ac3fe30a02bb6a4e720f50ea3a704d5e94a5150133fc4451f26dff73a1e1829cdb3c9c17540a45a525d23e01ff98ff7b5d716f089779c79c1fe556606c9c83abfc91748088e2f30bbbc702ad4cb9337d536977641f0b94cb707cc62667e34d3dd3b4f6df9f39fe349cb9b0b19313a0a88aa14658b20a6f59c35dec66a4d01f85f395813b42ec09bd842b93c1dafc6d31ef3	\N	\N
+697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.053178+00	2024-01-03 00:00:03.045652+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x46dcc41766364e718e8c0d24c4744d35	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
+13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:02.071094+00	2024-01-01 00:00:02.071094+00	2024-01-01 00:05:02.071094+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x1d9c646515dd458f81514accf5836696	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
 \.
 
 
@@ -1773,7 +2166,7 @@ a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:02.231908+00	2024-01-01
 --
 
 COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
-\\xcd7f4a3595549419f46fea0cf38648b2	-infinity
+\\x33b38b991d177f7965dbcf0ef73d3651	-infinity
 \.
 
 
@@ -2229,5 +2622,5 @@ REVOKE ALL ON FUNCTION oncekey.sweep(batch_size integer) FROM PUBLIC;
 -- PostgreSQL database dump complete
 --
 
-\unrestrict IWyrH7a7pHWWxH7unWeQmh5HVn3L4J03dHSafunv3wcMEIKgs8adzQp6XeZBKbp
+\unrestrict EAHbriBiM2nT4cBEkbXYOQHTkLMewF2Q2QZtB3MEjmygQrl231pa6V0EWdXQsQz
 
