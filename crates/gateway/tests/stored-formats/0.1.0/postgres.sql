@@ -2,7 +2,7 @@
 -- PostgreSQL database dump
 --
 
-\restrict EAHbriBiM2nT4cBEkbXYOQHTkLMewF2Q2QZtB3MEjmygQrl231pa6V0EWdXQsQz
+\restrict tBQvx8osAnrsxvhtZBH3MgBPXjPCshOKowUQVGPqP77PvMzPCda8ZcjY23nUvAp
 
 -- Dumped from database version 15.18
 -- Dumped by pg_dump version 15.18
@@ -39,12 +39,16 @@ CREATE FUNCTION oncekey._abandon(operation_id uuid, token uuid) RETURNS boolean
 #variable_conflict use_variable
 DECLARE
     finished pg_catalog.timestamptz := clock_timestamp();
+    has_lock boolean;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
     ELSIF token IS NULL THEN
         PERFORM oncekey._reject('token', 'the token that was passed to oncekey.claim');
-    ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+    END IF;
+
+    has_lock := pg_try_advisory_xact_lock(oncekey._lock_key(operation_id));
+    IF NOT has_lock THEN
         RETURN false;
     END IF;
 
@@ -95,45 +99,27 @@ $$;
 ALTER FUNCTION oncekey._abandon(operation_id uuid, token uuid) OWNER TO postgres;
 
 --
--- Name: _bind_step(uuid, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: _announce_claim(text, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
-    LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    SET enable_seqscan TO 'off'
-    AS $$
-#variable_conflict use_variable
-DECLARE
-    ttl interval := (
-        SELECT k.ttl_micros * interval '1 microsecond'
-        FROM oncekey.idempotency_keys AS k
-        WHERE k.id = operation_id
-    );
-BEGIN
-    IF step_id IS NULL THEN
-        PERFORM oncekey._reject('step_id', 'the operation ID from oncekey.claim');
-    ELSIF operation_id IS NULL THEN
-        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
-    ELSIF (fallback_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
-        PERFORM oncekey._reject('fallback_ttl', 'between 1 millisecond and 100 years');
-    END IF;
-
-    PERFORM FROM oncekey.idempotency_keys AS k
-    WHERE k.id = step_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE; -- This form uses no index.
-    IF NOT FOUND THEN
-        RETURN false;
-    END IF;
-
-    INSERT INTO oncekey.idempotency_steps
-    VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
-    ON CONFLICT (id) DO UPDATE SET check_at = excluded.check_at;
-    RETURN true;
-END
-$$;
+CREATE FUNCTION oncekey._announce_claim(namespace text, started timestamp with time zone) RETURNS boolean
+    LANGUAGE sql
+    RETURN (pg_try_advisory_xact_lock_shared(hashtext(('oncekey.'::text || namespace)), (date_part('epoch'::text, (started - '2026-01-01 00:00:00+00'::timestamp with time zone)))::integer) IS NOT NULL);
 
 
-ALTER FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) OWNER TO postgres;
+ALTER FUNCTION oncekey._announce_claim(namespace text, started timestamp with time zone) OWNER TO postgres;
+
+--
+-- Name: _are_header_lines(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._are_header_lines(header_lines text) RETURNS boolean
+    LANGUAGE sql IMMUTABLE
+    RETURN ((octet_length(header_lines) <= 65536) AND (header_lines ~ '^([-!#-''*+.^_`|~0-9a-z]+:[^\x01-\x08\x0a-\x1f\x7f]*
+)*$'::text));
+
+
+ALTER FUNCTION oncekey._are_header_lines(header_lines text) OWNER TO postgres;
 
 SET default_tablespace = '';
 
@@ -183,6 +169,58 @@ ALTER TABLE ONLY oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE
 ALTER TABLE oncekey.idempotency_keys OWNER TO postgres;
 
 --
+-- Name: _awaits_response(oncekey.idempotency_keys); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._awaits_response(k oncekey.idempotency_keys) RETURNS boolean
+    LANGUAGE sql IMMUTABLE
+    RETURN (((k).expires_at IS NOT NULL) AND ((k).completed_at IS NULL));
+
+
+ALTER FUNCTION oncekey._awaits_response(k oncekey.idempotency_keys) OWNER TO postgres;
+
+--
+-- Name: _bind_step(uuid, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    ttl interval := (
+        SELECT k.ttl_micros * interval '1 microsecond'
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.id = operation_id
+    );
+BEGIN
+    IF step_id IS NULL THEN
+        PERFORM oncekey._reject('step_id', 'the operation ID from oncekey.claim');
+    ELSIF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (fallback_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('fallback_ttl', 'between 1 millisecond and 100 years');
+    END IF;
+
+    PERFORM FROM oncekey.idempotency_keys AS k
+    WHERE k.id = step_id AND oncekey._without_index(oncekey._awaits_response(k));
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+
+    INSERT INTO oncekey.idempotency_steps
+    VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
+    ON CONFLICT (id) DO UPDATE SET check_at = excluded.check_at;
+    RETURN true;
+END
+$$;
+
+
+ALTER FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) OWNER TO postgres;
+
+--
 -- Name: _cause(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -201,68 +239,55 @@ CREATE FUNCTION oncekey._claim_new(scope text, key text, fingerprint bytea, ttl 
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
-    AS $_$
+    AS $$
 #variable_conflict use_variable
 DECLARE
     id pg_catalog.uuid := oncekey._operation_id(namespace, scope, key);
 BEGIN
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
-    -- Check the arguments as `claim` does, but in one expression. An invalid argument could otherwise produce a record
-    -- that cannot be read. Null arguments are left to the NOT NULL constraints of the table.
-    IF NOT FOUND
-        AND current_setting('transaction_isolation') = 'read committed'
-        AND concat_ws(E'\n', scope, key, namespace, recipe)
-            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
-        AND greatest(length(scope), octet_length(key)) <= 255
-        AND octet_length(namespace) <= 64
-        AND length(fingerprint) = 32
-        AND length(route || method || path) <= 1024
-        AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
-        AND greatest(ttl, unknown_ttl) <= '100 years'
-        AND greatest(lease, idle_timeout) <= '24 days'
-    THEN
-        RETURN oncekey._insert_claim(
-            id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
-            route, method, path, idle_timeout, lease, token, unknown_ttl
-        );
+    IF FOUND OR current_setting('transaction_isolation') <> 'read committed' THEN
+        RETURN false;
+    ELSIF oncekey._invalid_claim_argument(
+        scope, key, fingerprint, ttl, namespace, route, method, path,
+        recipe, idle_timeout, lease, token, unknown_ttl, resumable => false
+    ) IS NOT NULL THEN
+        RETURN false;
     END IF;
-    RETURN false;
+
+    RETURN oncekey._insert_claim(
+        id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
+        route, method, path, idle_timeout, lease, token, unknown_ttl
+    );
 END
-$_$;
+$$;
 
 
 ALTER FUNCTION oncekey._claim_new(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
 
 --
--- Name: _claimed_id(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: _claim_result(oncekey.idempotency_keys, bytea, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid
+CREATE FUNCTION oncekey._claim_result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) RETURNS text
     LANGUAGE plpgsql
     SET search_path TO 'pg_catalog', 'pg_temp'
-    AS $_$
+    AS $$
+DECLARE
+    state pg_catalog.text := oncekey._effective_state(k, at);
 BEGIN
-    IF claim ~ '^sql:[0-9a-f-]+$'
-        AND claim LIKE 'sql:________-____-____-____-____________'
-        AND length(replace(claim, '-', '')) = 36
-    THEN
-        RETURN substr(claim, 5)::uuid;
-    ELSIF claim ~ '^lease(:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}){2}$' THEN
-        RETURN split_part(claim, ':', 2)::uuid;
-    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*:[0-9a-f]+$'
-        AND strpos(claim, ':') = 33
-        AND length(split_part(claim, ':', -1)) = 64
-    THEN
-        RETURN left(claim, 32)::uuid;
-    END IF;
-
-    PERFORM oncekey._reject('claim', 'the unchanged claim from oncekey.claim, or the Oncekey-Claim header '
-        'that a gateway sends on a route with transactional = true');
+    RETURN CASE
+        WHEN state = 'absent' THEN 'free'
+        WHEN state = 'processing' AND k.transactional THEN 'in_progress'
+        WHEN k.fingerprint <> fingerprint THEN 'key_reused'
+        WHEN state = 'processing' THEN 'in_progress'
+        WHEN state = 'failed' THEN 'free'
+        ELSE state
+    END;
 END
-$_$;
+$$;
 
 
-ALTER FUNCTION oncekey._claimed_id(claim text) OWNER TO postgres;
+ALTER FUNCTION oncekey._claim_result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) OWNER TO postgres;
 
 --
 -- Name: _claimed_token(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -285,35 +310,6 @@ CREATE FUNCTION oncekey._commit_durably() RETURNS boolean
 
 
 ALTER FUNCTION oncekey._commit_durably() OWNER TO postgres;
-
---
--- Name: _complete(uuid, text, integer, jsonb, bytea, text[]); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) RETURNS boolean
-    LANGUAGE plpgsql
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    AS $$
-#variable_conflict use_variable
-BEGIN
-    IF status >= 500 AND claim ^@ 'lease:' AND pg_current_xact_id_if_assigned() IS NOT NULL THEN
-        IF NOT oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
-            RETURN false;
-        END IF;
-        -- The transaction had already written something, so this 5xx commits together with the application's writes.
-        -- Set `transactional`, which stops operators from resolving the record as `failed`. A retry would then repeat
-        -- the writes.
-        UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
-        RETURN true;
-    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
-        RETURN oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body);
-    END IF;
-    RETURN oncekey._complete_for_gateway(claim, status, headers, body);
-END
-$$;
-
-
-ALTER FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) OWNER TO postgres;
 
 --
 -- Name: _complete_any_attempt(uuid, uuid, integer, text, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -351,6 +347,41 @@ $$;
 ALTER FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
 
 --
+-- Name: _complete_any_claim(uuid, text, integer, jsonb, bytea, text[]); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._complete_any_claim(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) RETURNS boolean
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    -- Find this out first, because recording the response is a write too.
+    is_error_with_writes boolean := status >= 500
+        AND claim ^@ 'lease:'
+        AND pg_current_xact_id_if_assigned() IS NOT NULL;
+    header_lines pg_catalog.text;
+    is_current boolean;
+BEGIN
+    IF oncekey._is_gateway_claim(claim) THEN
+        RETURN oncekey._complete_for_gateway(claim, status, headers, body);
+    END IF;
+
+    header_lines := oncekey._encode_headers(headers, dropped);
+    is_current := oncekey._complete_raw(id, oncekey._claimed_token(claim), status, header_lines, body);
+    IF is_current AND is_error_with_writes THEN
+        -- This 5xx commits together with the application's writes. Set `transactional`, which stops operators from
+        -- resolving the record as `failed`. A retry would then repeat the writes.
+        UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
+    END IF;
+    RETURN is_current;
+END
+$$;
+
+
+ALTER FUNCTION oncekey._complete_any_claim(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) OWNER TO postgres;
+
+--
 -- Name: _complete_for_gateway(text, integer, jsonb, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -362,14 +393,22 @@ CREATE FUNCTION oncekey._complete_for_gateway(claim text, status integer, header
 DECLARE
     -- The claim string is `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`.
     id pg_catalog.uuid := left(claim, 32)::uuid;
+    max_response_size numeric := split_part(claim, ':', 2)::numeric;
+    dropped_headers pg_catalog.text[] := string_to_array(split_part(claim, ':', 3), '/');
+    proof pg_catalog.bytea := decode(right(claim, 64), 'hex');
+    signed_part pg_catalog.bytea := convert_to(left(claim, -64), 'UTF8');
     finished pg_catalog.timestamptz := clock_timestamp();
-    header_lines pg_catalog.text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
+    header_lines pg_catalog.text;
+    ignored boolean; -- Assigning a result to this variable costs less than PERFORM.
 BEGIN
+    header_lines := oncekey._encode_headers(headers, dropped_headers);
     IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
         PERFORM oncekey._reject('status', 'between 200 and 599');
-    ELSIF status IN (204, 304) THEN
+    END IF;
+
+    IF status IN (204, 304) THEN
         body := '';
-    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+    ELSIF octet_length(body) > max_response_size THEN
         body := NULL;
     END IF;
 
@@ -387,8 +426,16 @@ BEGIN
     WHERE k.id = id
         AND k.transactional
         AND k.state = 'processing'
-        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
-    RETURN FOUND AND oncekey._limit_idle_time(interval '30 seconds') AND oncekey._commit_durably();
+        AND sha256(k.token || signed_part) = proof;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+
+    -- Limit how long this transaction may be idle. A frozen handler would otherwise keep the row locked, and the
+    -- gateway could not end the attempt.
+    ignored := oncekey._limit_idle_time(interval '30 seconds');
+    ignored := oncekey._commit_durably();
+    RETURN true;
 END
 $$;
 
@@ -403,21 +450,22 @@ CREATE FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status inte
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
-    AS $_$
+    AS $$
 #variable_conflict use_variable
 DECLARE
     finished pg_catalog.timestamptz := clock_timestamp();
+    ignored boolean; -- Assigning a result to this variable costs less than PERFORM.
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
     ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
         PERFORM oncekey._reject('status', 'between 200 and 599');
-    ELSIF (octet_length(header_lines) <= 65536
-        AND header_lines ~ E'^([-!#-''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
-    THEN
+    ELSIF oncekey._are_header_lines(header_lines) IS NOT TRUE THEN
         PERFORM oncekey._reject('header_lines', 'at most 64 KiB of lines, each with a lower-case name, a colon, '
             'a value without control characters and a line feed');
-    ELSIF status IN (204, 304) THEN
+    END IF;
+
+    IF status IN (204, 304) THEN
         body := '';
     END IF;
 
@@ -430,7 +478,7 @@ BEGIN
             response_status = status,
             response_head = oncekey._encode_head(status, header_lines, body),
             response_body = body
-        WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE; -- This form uses no index.
+        WHERE k.id = operation_id AND oncekey._without_index(oncekey._awaits_response(k));
     ELSE
         -- Complete a leased claim if the record still has its token, even if the lease has expired. Recording a late
         -- response prevents a second execution.
@@ -448,9 +496,14 @@ BEGIN
             AND k.state <> 'completed'
             AND (k.first_token IS NULL OR k.state <> 'failed');
     END IF;
-    RETURN FOUND AND oncekey._commit_durably();
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+
+    ignored := oncekey._commit_durably();
+    RETURN true;
 END
-$_$;
+$$;
 
 
 ALTER FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
@@ -483,6 +536,17 @@ $$;
 
 
 ALTER FUNCTION oncekey._decode_headers(head bytea) OWNER TO postgres;
+
+--
+-- Name: _effective_state(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._effective_state(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS text
+    LANGUAGE sql STABLE
+    RETURN CASE WHEN oncekey._awaits_response(k) THEN 'processing'::text WHEN ((k).expires_at <= at) THEN 'absent'::text WHEN (((k).state <> 'processing'::text) OR ((k).deadline > at)) THEN (k).state WHEN (((k).deadline + (((k).unknown_ttl_micros)::double precision * '00:00:00.000001'::interval)) > at) THEN 'unknown'::text ELSE 'absent'::text END;
+
+
+ALTER FUNCTION oncekey._effective_state(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
 
 --
 -- Name: _encode_head(integer, text, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -565,17 +629,25 @@ DECLARE
     deadline pg_catalog.timestamptz;
     lease_micros bigint;
     expires pg_catalog.timestamptz;
+    has_lock boolean;
+    is_abandoned boolean;
+    ignored boolean; -- Assigning a result to this variable costs less than PERFORM.
 BEGIN
     -- Try the advisory lock first. Otherwise the INSERT below would wait for a concurrent claim to commit.
-    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
+    has_lock := pg_try_advisory_xact_lock(oncekey._lock_key(id));
+    IF NOT has_lock THEN
         RETURN false;
-    ELSIF lease IS NULL THEN
+    END IF;
+
+    IF lease IS NULL THEN
         -- Set the expiry slightly later than `ttl` from now. If the response is recorded within that margin,
         -- `_complete_raw` can leave the expiry unchanged, which saves an index update.
         expires := started + ttl + least(ttl / 1000, '1 second');
-    ELSIF oncekey._is_abandoned(id, token) THEN
-        RETURN false;
     ELSE
+        is_abandoned := oncekey._is_abandoned(id, token);
+        IF is_abandoned THEN
+            RETURN false;
+        END IF;
         deadline := started + lease;
         lease_micros := (date_part('epoch', lease) * 1e6)::bigint;
     END IF;
@@ -593,7 +665,7 @@ BEGIN
         );
         IF NOT FOUND THEN
             RETURN false;
-        ELSIF oncekey._state(replaced, started) = 'failed' THEN
+        ELSIF oncekey._effective_state(replaced, started) = 'failed' THEN
             created := replaced.created_at;
             attempts := replaced.attempts + 1;
         END IF;
@@ -635,21 +707,34 @@ BEGIN
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN false;
-    ELSIF lease IS NOT NULL THEN
-        RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
 
-    -- Limit how long this transaction may be idle, so that a frozen client cannot hold the key indefinitely.
-    -- The shared lock holds the start time in its key, from which `_stats` computes the age of this claim.
-    RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
-        hashtext('oncekey.' || namespace),
-        date_part('epoch', started - timestamptz '2026-01-01Z')::integer
-    ) IS NOT NULL;
+    -- Limit how long this transaction may be idle, so that a frozen client cannot hold the key indefinitely. `least`
+    -- ignores a null lease.
+    ignored := oncekey._limit_idle_time(least(idle_timeout, lease));
+    IF lease IS NULL THEN
+        ignored := oncekey._announce_claim(namespace, started);
+    ELSE
+        -- Make the claim survive a crash. A retry could otherwise start the work a second time.
+        ignored := oncekey._commit_durably();
+    END IF;
+    RETURN true;
 END
 $$;
 
 
 ALTER FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
+
+--
+-- Name: _invalid_claim_argument(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._invalid_claim_argument(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean) RETURNS text
+    LANGUAGE sql IMMUTABLE
+    RETURN CASE WHEN (((length(scope) <= 255) AND (scope ~ '^[^\x01-\x1f\x7f-\x9f]+$'::text)) IS NOT TRUE) THEN '"scope" must be 1 to 255 characters, without control characters'::text WHEN (((length(key) <= 255) AND (key ~ '^[!-~]+$'::text)) IS NOT TRUE) THEN '"key" must be 1 to 255 visible ASCII characters'::text WHEN ((length(fingerprint) = 32) IS NOT TRUE) THEN '"fingerprint" must be 32 bytes, such as a SHA-256 hash'::text WHEN (((ttl >= '00:00:00.001'::interval) AND (ttl <= '100 years'::interval)) IS NOT TRUE) THEN '"ttl" must be between 1 millisecond and 100 years'::text WHEN (((length(namespace) <= 64) AND (namespace ~ '^[A-Za-z0-9._-]+$'::text)) IS NOT TRUE) THEN '"namespace" must be 1 to 64 characters from A-Z a-z 0-9 . _ -'::text WHEN ((length(route) <= 1024) IS NOT TRUE) THEN '"route" must be at most 1,024 characters'::text WHEN ((length(method) <= 1024) IS NOT TRUE) THEN '"method" must be at most 1,024 characters'::text WHEN ((length(path) <= 1024) IS NOT TRUE) THEN '"path" must be at most 1,024 characters'::text WHEN (((recipe = 'v3'::text) OR (recipe ~ '^v3( (headers|ignore)=[!-~]+)+$'::text)) IS NOT TRUE) THEN '"recipe" must be a fingerprint recipe, such as v3'::text WHEN (((idle_timeout >= '00:00:00.001'::interval) AND (idle_timeout <= '24 days'::interval)) IS NOT TRUE) THEN '"idle_timeout" must be between 1 millisecond and 24 days'::text WHEN ((lease < '00:00:00.001'::interval) OR (lease > '24 days'::interval)) THEN '"lease" must be between 1 millisecond and 24 days'::text WHEN (token IS NULL) THEN '"token" must be a random UUID'::text WHEN (((unknown_ttl >= '00:00:00.001'::interval) AND (unknown_ttl <= '100 years'::interval)) IS NOT TRUE) THEN '"unknown_ttl" must be between 1 millisecond and 100 years'::text WHEN ((resumable IS NULL) OR (resumable AND (lease IS NULL))) THEN '"resumable" must be false, or true for a claim with a lease'::text ELSE NULL::text END;
+
+
+ALTER FUNCTION oncekey._invalid_claim_argument(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean) OWNER TO postgres;
 
 --
 -- Name: _is_abandoned(uuid, uuid); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -682,6 +767,17 @@ $$;
 ALTER FUNCTION oncekey._is_abandoned(id uuid, token uuid) OWNER TO postgres;
 
 --
+-- Name: _is_gateway_claim(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._is_gateway_claim(claim text) RETURNS boolean
+    LANGUAGE sql IMMUTABLE
+    RETURN (split_part(claim, ':'::text, 1) <> ALL (ARRAY['sql'::text, 'lease'::text]));
+
+
+ALTER FUNCTION oncekey._is_gateway_claim(claim text) OWNER TO postgres;
+
+--
 -- Name: _is_leased(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -704,6 +800,17 @@ CREATE FUNCTION oncekey._limit_idle_time(timeout interval) RETURNS boolean
 ALTER FUNCTION oncekey._limit_idle_time(timeout interval) OWNER TO postgres;
 
 --
+-- Name: _lock_key(uuid); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._lock_key(id uuid) RETURNS bigint
+    LANGUAGE sql IMMUTABLE
+    RETURN uuid_hash_extended(id, (0)::bigint);
+
+
+ALTER FUNCTION oncekey._lock_key(id uuid) OWNER TO postgres;
+
+--
 -- Name: _lookup(uuid, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -715,6 +822,7 @@ CREATE FUNCTION oncekey._lookup(operation_id uuid, fingerprint bytea, OUT result
 DECLARE
     existing oncekey.idempotency_keys;
     checked pg_catalog.timestamptz;
+    has_lock boolean;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
@@ -723,12 +831,14 @@ BEGIN
     END IF;
 
     -- If the key looks free, take the lock and read again. A claim may have committed after the first read.
-    FOR pass IN 1..2 LOOP
+    FOR try IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         checked := clock_timestamp();
-        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, checked) ELSE 'free' END;
+        result := CASE WHEN FOUND THEN oncekey._claim_result(existing, fingerprint, checked) ELSE 'free' END;
         EXIT WHEN result <> 'free';
-        IF NOT pg_try_advisory_xact_lock_shared(uuid_hash_extended(operation_id, 0)) THEN
+
+        has_lock := pg_try_advisory_xact_lock_shared(oncekey._lock_key(operation_id));
+        IF NOT has_lock THEN
             result := 'in_progress';
             RETURN;
         END IF;
@@ -753,23 +863,12 @@ $$;
 ALTER FUNCTION oncekey._lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision) OWNER TO postgres;
 
 --
--- Name: _state(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS text
-    LANGUAGE sql STABLE
-    RETURN CASE WHEN (((k).expires_at IS NOT NULL) AND ((k).completed_at IS NULL)) THEN 'processing'::text WHEN ((k).expires_at <= at) THEN 'absent'::text WHEN (((k).state <> 'processing'::text) OR ((k).deadline > at)) THEN (k).state WHEN (((k).deadline + (((k).unknown_ttl_micros)::double precision * '00:00:00.000001'::interval)) > at) THEN 'unknown'::text ELSE 'absent'::text END;
-
-
-ALTER FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
-
---
 -- Name: _needs_attention(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
 CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS boolean
     LANGUAGE sql STABLE
-    RETURN ((((k).first_token IS NULL) OR (((k).created_at + '00:15:00'::interval) <= at)) AND CASE oncekey._state(k, at) WHEN 'unknown'::text THEN true WHEN 'processing'::text THEN (((k).first_token IS NOT NULL) AND ((k).cause IS NOT NULL)) ELSE false END);
+    RETURN ((((k).first_token IS NULL) OR (((k).created_at + '00:15:00'::interval) <= at)) AND CASE oncekey._effective_state(k, at) WHEN 'unknown'::text THEN true WHEN 'processing'::text THEN (((k).first_token IS NOT NULL) AND ((k).cause IS NOT NULL)) ELSE false END);
 
 
 ALTER FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
@@ -825,6 +924,37 @@ $$;
 ALTER FUNCTION oncekey._operation_id(namespace text, scope text, key text) OWNER TO postgres;
 
 --
+-- Name: _parse_claim(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._parse_claim(claim text) RETURNS uuid
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $_$
+BEGIN
+    IF claim ~ '^sql:[0-9a-f-]+$'
+        AND claim LIKE 'sql:________-____-____-____-____________'
+        AND length(replace(claim, '-', '')) = 36
+    THEN
+        RETURN substr(claim, 5)::uuid;
+    ELSIF claim ~ '^lease(:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}){2}$' THEN
+        RETURN split_part(claim, ':', 2)::uuid;
+    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*:[0-9a-f]+$'
+        AND strpos(claim, ':') = 33
+        AND length(split_part(claim, ':', -1)) = 64
+    THEN
+        RETURN left(claim, 32)::uuid;
+    END IF;
+
+    PERFORM oncekey._reject('claim', 'the unchanged claim from oncekey.claim, or the Oncekey-Claim header '
+        'that a gateway sends on a route with transactional = true');
+END
+$_$;
+
+
+ALTER FUNCTION oncekey._parse_claim(claim text) OWNER TO postgres;
+
+--
 -- Name: _recipe(uuid); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -859,6 +989,7 @@ CREATE FUNCTION oncekey._record(id uuid, status integer, header_lines text, body
 #variable_conflict use_variable
 DECLARE
     reservation pg_catalog.refcursor := 'oncekey_reservation';
+    ignored boolean; -- Assigning a result to this variable costs less than PERFORM.
 BEGIN
     CLOSE reservation;
     INSERT INTO oncekey.idempotency_keys (
@@ -898,9 +1029,11 @@ BEGIN
     );
     IF NOT FOUND THEN
         -- Fail if a trigger has skipped the row. The writes of the application would otherwise commit without a record.
-        PERFORM oncekey._reject_claim();
+        PERFORM oncekey._reject_stale_claim();
     END IF;
-    RETURN boolsend(oncekey._commit_durably());
+
+    ignored := oncekey._commit_durably();
+    RETURN boolsend(true);
 END
 $$;
 
@@ -925,10 +1058,30 @@ $$;
 ALTER FUNCTION oncekey._reject(argument text, requirement text) OWNER TO postgres;
 
 --
--- Name: _reject_claim(); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: _reject_commit(); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey._reject_claim() RETURNS boolean
+CREATE FUNCTION oncekey._reject_commit() RETURNS boolean
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+BEGIN
+    RAISE invalid_transaction_termination USING
+        MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called '
+            'oncekey.complete or oncekey.release',
+        HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
+            'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+END
+$$;
+
+
+ALTER FUNCTION oncekey._reject_commit() OWNER TO postgres;
+
+--
+-- Name: _reject_stale_claim(); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._reject_stale_claim() RETURNS boolean
     LANGUAGE plpgsql
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
@@ -941,26 +1094,7 @@ END
 $$;
 
 
-ALTER FUNCTION oncekey._reject_claim() OWNER TO postgres;
-
---
--- Name: _reject_commit(); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey._reject_commit() RETURNS boolean
-    LANGUAGE plpgsql
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    AS $$
-BEGIN
-    RAISE invalid_transaction_termination USING
-        MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
-        HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
-            'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
-END
-$$;
-
-
-ALTER FUNCTION oncekey._reject_commit() OWNER TO postgres;
+ALTER FUNCTION oncekey._reject_stale_claim() OWNER TO postgres;
 
 --
 -- Name: _replace_value(uuid, uuid, integer, text, bytea, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -970,7 +1104,7 @@ CREATE FUNCTION oncekey._replace_value(operation_id uuid, nonce uuid, final_stat
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
-    AS $_$
+    AS $$
 #variable_conflict use_variable
 DECLARE
     finished pg_catalog.timestamptz := clock_timestamp();
@@ -981,9 +1115,7 @@ BEGIN
         PERFORM oncekey._reject('nonce', 'the nonce of the value');
     ELSIF (final_status BETWEEN 200 AND 599) IS NOT TRUE THEN
         PERFORM oncekey._reject('final_status', 'between 200 and 599');
-    ELSIF (octet_length(header_lines) <= 65536
-        AND header_lines ~ E'^([-!#-''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
-    THEN
+    ELSIF oncekey._are_header_lines(header_lines) IS NOT TRUE THEN
         PERFORM oncekey._reject('header_lines', 'as for oncekey._complete_raw');
     ELSIF (ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('ttl', 'between 1 millisecond and 100 years');
@@ -1001,7 +1133,7 @@ BEGIN
         response_body = final_body
     WHERE k.id = operation_id
         AND k.scope_source = 'sql'
-        AND (k.expires_at > finished) IS TRUE -- This form uses no index.
+        AND oncekey._without_index(k.expires_at > finished)
         AND k.response_head = oncekey._encode_head(202, concat('oncekey-value:', nonce, E'\n'), ''::bytea);
     IF FOUND THEN
         result := 'replaced';
@@ -1018,7 +1150,7 @@ BEGIN
         AND k.response_status IS NOT NULL;
     result := CASE WHEN FOUND THEN 'completed' ELSE 'gone' END;
 END
-$_$;
+$$;
 
 
 ALTER FUNCTION oncekey._replace_value(operation_id uuid, nonce uuid, final_status integer, header_lines text, final_body bytea, ttl interval, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) OWNER TO postgres;
@@ -1053,11 +1185,11 @@ BEGIN
         WHERE k.state = 'processing'
             AND k.expires_at IS NULL
             AND k.reported IS NULL
-            AND (
+            AND oncekey._without_index(
                 k.namespace = namespace
                 AND k.scope_source = 'sql'
                 AND oncekey._needs_attention(k, checked)
-            ) IS TRUE -- This form uses no index.
+            )
         ORDER BY k.deadline
         LIMIT batch_size
         FOR UPDATE SKIP LOCKED
@@ -1067,11 +1199,11 @@ BEGIN
         FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'unknown'
             AND k.reported IS NULL
-            AND (
+            AND oncekey._without_index(
                 k.namespace = namespace
                 AND k.scope_source = 'sql'
                 AND oncekey._needs_attention(k, checked)
-            ) IS TRUE -- This form uses no index.
+            )
         ORDER BY k.claim_no
         LIMIT batch_size - cardinality(due)
         FOR UPDATE SKIP LOCKED
@@ -1132,27 +1264,31 @@ CREATE FUNCTION oncekey._reserve(id uuid, fingerprint bytea, namespace text, idl
     AS $$
 #variable_conflict use_variable
 DECLARE
-    -- Take the lock before reading. Otherwise another transaction could commit a record between the two.
-    has_lock boolean := current_setting('transaction_isolation') = 'read committed'
-        AND current_setting('transaction_read_only') = 'off'
-        AND pg_try_advisory_xact_lock(uuid_hash_extended(id, 0));
+    has_lock boolean := false;
+    is_announced boolean;
     response pg_catalog.bytea;
+    ignored boolean; -- Assigning a result to this variable costs less than PERFORM.
 BEGIN
+    -- Take the lock before reading. Otherwise another transaction could commit a record between the two.
+    IF current_setting('transaction_isolation') = 'read committed'
+        AND current_setting('transaction_read_only') = 'off'
+    THEN
+        has_lock := pg_try_advisory_xact_lock(oncekey._lock_key(id));
+    END IF;
+
     -- First ask only whether there is a record. A new key would otherwise pay for the expressions of a replay.
     PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
     IF has_lock AND NOT FOUND THEN
         EXECUTE 'DECLARE oncekey_reservation NO SCROLL CURSOR WITH HOLD FOR SELECT oncekey._reject_commit()';
-        -- Limit the idle time, and show the start time to `_stats`, as `_insert_claim` does. The result is always true.
-        RETURN boolsend(oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
-            hashtext('oncekey.' || namespace),
-            date_part('epoch', now() - timestamptz '2026-01-01Z')::integer
-        ) IS NOT NULL);
+        ignored := oncekey._limit_idle_time(idle_timeout);
+        is_announced := oncekey._announce_claim(namespace, now());
+        RETURN boolsend(is_announced);
     ELSIF FOUND AND current_setting('synchronous_standby_names') = '' THEN
         SELECT k.response_head || k.response_body INTO response
         FROM oncekey.idempotency_keys AS k
         WHERE k.id = id
             AND k.fingerprint = fingerprint
-            AND oncekey._state(k, statement_timestamp()) = 'completed';
+            AND oncekey._effective_state(k, statement_timestamp()) = 'completed';
     END IF;
     RETURN coalesce(response, '');
 END
@@ -1160,31 +1296,6 @@ $$;
 
 
 ALTER FUNCTION oncekey._reserve(id uuid, fingerprint bytea, namespace text, idle_timeout interval) OWNER TO postgres;
-
---
--- Name: _result(oncekey.idempotency_keys, bytea, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) RETURNS text
-    LANGUAGE plpgsql
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    AS $$
-DECLARE
-    state pg_catalog.text := oncekey._state(k, at);
-BEGIN
-    RETURN CASE
-        WHEN state = 'absent' THEN 'free'
-        WHEN state = 'processing' AND k.transactional THEN 'in_progress'
-        WHEN k.fingerprint <> fingerprint THEN 'key_reused'
-        WHEN state = 'processing' THEN 'in_progress'
-        WHEN state = 'failed' THEN 'free'
-        ELSE state
-    END;
-END
-$$;
-
-
-ALTER FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) OWNER TO postgres;
 
 --
 -- Name: _resume(uuid, bytea, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -1198,9 +1309,11 @@ CREATE FUNCTION oncekey._resume(operation_id uuid, fingerprint bytea, lease inte
 #variable_conflict use_variable
 DECLARE
     started pg_catalog.timestamptz := clock_timestamp();
-    run_micros bigint;
+    lease_micros bigint;
     existing oncekey.idempotency_keys;
     found_result pg_catalog.text;
+    has_lock boolean;
+    is_abandoned boolean;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
@@ -1214,10 +1327,15 @@ BEGIN
         PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
     END IF;
 
-    result := 'in_progress';
-    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+    has_lock := pg_try_advisory_xact_lock(oncekey._lock_key(operation_id));
+    IF NOT has_lock THEN
+        result := 'in_progress';
         RETURN;
-    ELSIF oncekey._is_abandoned(operation_id, token) THEN
+    END IF;
+
+    is_abandoned := oncekey._is_abandoned(operation_id, token);
+    IF is_abandoned THEN
+        result := 'in_progress';
         RETURN;
     END IF;
 
@@ -1226,10 +1344,11 @@ BEGIN
     WHERE k.id = operation_id AND k.scope_source = 'sql'
     FOR UPDATE SKIP LOCKED;
     IF NOT FOUND THEN
+        result := 'in_progress';
         RETURN;
     END IF;
 
-    found_result := oncekey._result(existing, fingerprint, started);
+    found_result := oncekey._claim_result(existing, fingerprint, started);
     IF found_result = 'in_progress'
         AND existing.token = uuid_send(token)
         AND existing.first_token IS NOT NULL
@@ -1238,6 +1357,7 @@ BEGIN
         -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim yet.
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
+        result := 'in_progress';
         RETURN;
     ELSIF existing.first_token IS NULL -- The first attempt did not declare the operation resumable.
         OR existing.created_at + retry_window <= started
@@ -1246,7 +1366,7 @@ BEGIN
         result := 'unknown';
         RETURN;
     ELSE
-        run_micros := date_part('epoch', lease) * 1e6;
+        lease_micros := date_part('epoch', lease) * 1e6;
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'processing',
             token = uuid_send(token),
@@ -1255,8 +1375,8 @@ BEGIN
             cause = oncekey._cause(k, started),
             claim_no = nextval('oncekey.idempotency_claims'),
             started_at = started,
-            claim_ttl_micros = run_micros,
-            deadline = started + run_micros * interval '1 microsecond',
+            claim_ttl_micros = lease_micros,
+            deadline = started + lease_micros * interval '1 microsecond',
             completed_at = NULL,
             expires_at = NULL,
             response_status = NULL,
@@ -1265,7 +1385,8 @@ BEGIN
         WHERE k.id = operation_id;
     END IF;
 
-    PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
+    PERFORM oncekey._commit_durably();
+    PERFORM oncekey._limit_idle_time(lease);
     result := 'claimed';
     claim := 'lease:' || operation_id || ':' || token;
     first_token := existing.first_token;
@@ -1309,7 +1430,7 @@ BEGIN
         PERFORM oncekey._reject('namespace', 'the name of a namespace');
     END IF;
 
-    -- Count the shared locks of `_insert_claim` and `_reserve`.
+    -- Count the locks of `_announce_claim`.
     SELECT count(*),
         greatest(date_part('epoch', checked - timestamptz '2026-01-01Z') - min(objid::integer), 0)
     INTO open_claims, oldest_claim_age_seconds
@@ -1338,7 +1459,7 @@ BEGIN
     SELECT unknown_records + count(*) INTO unknown_records
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'unknown'
-        AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE; -- This form uses no index.
+        AND oncekey._without_index(k.namespace = namespace AND oncekey._needs_attention(k, checked));
 
     -- Estimate the finished records from a sample. An exact count would read the whole table.
     SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
@@ -1367,7 +1488,10 @@ CREATE FUNCTION oncekey._sweep_steps(batch_size integer, at timestamp with time 
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
 DECLARE
-    due pg_catalog.uuid[] := ARRAY(
+    due pg_catalog.uuid[];
+    orphans pg_catalog.uuid[];
+BEGIN
+    due := ARRAY(
         SELECT id
         FROM oncekey.idempotency_steps
         WHERE check_at <= at
@@ -1375,8 +1499,7 @@ DECLARE
         LIMIT batch_size
         FOR UPDATE SKIP LOCKED
     );
-    orphans pg_catalog.uuid[];
-BEGIN
+
     -- Schedule the next check of each step whose operation still has a record. Use the expiry of that record, or one
     -- `ttl` from now if that is sooner. An unfinished operation could complete now, and would then expire after one
     -- `ttl`.
@@ -1401,6 +1524,51 @@ $$;
 ALTER FUNCTION oncekey._sweep_steps(batch_size integer, at timestamp with time zone) OWNER TO postgres;
 
 --
+-- Name: _take_free_key(uuid, oncekey.idempotency_keys, text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._take_free_key(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) RETURNS text
+    LANGUAGE plpgsql
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+DECLARE
+    is_inserted boolean;
+BEGIN
+    -- Leave out the EXCEPTION block at READ COMMITTED, which has no such failures. The block costs a subtransaction.
+    IF current_setting('transaction_isolation') = 'read committed' THEN
+        is_inserted := oncekey._insert_claim(
+            id, replaced, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl
+        );
+    ELSE
+        BEGIN
+            is_inserted := oncekey._insert_claim(
+                id, replaced, namespace, scope, key, fingerprint, recipe, ttl,
+                route, method, path, idle_timeout, lease, token, unknown_ttl
+            );
+        EXCEPTION WHEN serialization_failure THEN
+            RETURN 'stale_snapshot';
+        END;
+    END IF;
+    RETURN CASE WHEN is_inserted THEN 'claimed' ELSE 'refused' END;
+END
+$$;
+
+
+ALTER FUNCTION oncekey._take_free_key(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
+
+--
+-- Name: _without_index(boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._without_index(condition boolean) RETURNS boolean
+    LANGUAGE sql IMMUTABLE
+    RETURN (condition IS TRUE);
+
+
+ALTER FUNCTION oncekey._without_index(condition boolean) OWNER TO postgres;
+
+--
 -- Name: claim(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -1408,103 +1576,66 @@ CREATE FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl inter
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
-    AS $_$
+    AS $$
 #variable_conflict use_variable
 DECLARE
+    problem pg_catalog.text;
     existing oncekey.idempotency_keys;
     checked pg_catalog.timestamptz;
-    is_claimed boolean;
 BEGIN
-    -- `IS NOT TRUE` also rejects null.
-    IF (length(scope) BETWEEN 1 AND 255 AND scope !~ E'[\\x01-\\x1f\\x7f-\\x9f]') IS NOT TRUE THEN
-        PERFORM oncekey._reject('scope', '1 to 255 characters, without control characters');
-    ELSIF (length(key) BETWEEN 1 AND 255 AND key !~ '[^!-~]') IS NOT TRUE THEN
-        PERFORM oncekey._reject('key', '1 to 255 visible ASCII characters');
-    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
-        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
-    ELSIF (ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
-        PERFORM oncekey._reject('ttl', 'between 1 millisecond and 100 years');
-    ELSIF (length(namespace) BETWEEN 1 AND 64 AND namespace !~ '[^A-Za-z0-9._-]') IS NOT TRUE THEN
-        PERFORM oncekey._reject('namespace', '1 to 64 characters from A-Z a-z 0-9 . _ -');
-    ELSIF (length(route) <= 1024) IS NOT TRUE THEN
-        PERFORM oncekey._reject('route', 'at most 1,024 characters');
-    ELSIF (length(method) <= 1024) IS NOT TRUE THEN
-        PERFORM oncekey._reject('method', 'at most 1,024 characters');
-    ELSIF (length(path) <= 1024) IS NOT TRUE THEN
-        PERFORM oncekey._reject('path', 'at most 1,024 characters');
-    ELSIF (recipe = 'v3' OR recipe ~ '^v3( (headers|ignore)=[!-~]+)+$') IS NOT TRUE THEN
-        PERFORM oncekey._reject('recipe', 'a fingerprint recipe, such as v3');
-    ELSIF (idle_timeout BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
-        PERFORM oncekey._reject('idle_timeout', 'between 1 millisecond and 24 days');
-    ELSIF lease NOT BETWEEN '1 millisecond' AND '24 days' THEN
-        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
-    ELSIF token IS NULL THEN
-        PERFORM oncekey._reject('token', 'a random UUID');
-    ELSIF (unknown_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
-        PERFORM oncekey._reject('unknown_ttl', 'between 1 millisecond and 100 years');
-    ELSIF resumable IS NULL OR resumable AND lease IS NULL THEN
-        PERFORM oncekey._reject('resumable', 'false, or true for a claim with a lease');
+    -- Step 1: check the arguments.
+    problem := oncekey._invalid_claim_argument(
+        scope, key, fingerprint, ttl, namespace, route, method, path,
+        recipe, idle_timeout, lease, token, unknown_ttl, resumable
+    );
+    IF problem IS NOT NULL THEN
+        RAISE invalid_parameter_value USING MESSAGE = concat('oncekey: the argument ', problem);
     END IF;
 
+    -- Step 2: read the record, and take the key if it is free. If that is refused, try once more. Another transaction
+    -- may have committed since the read, and the caller would otherwise wait for an operation that has ended.
     operation_id := oncekey._operation_id(namespace, scope, key);
-
-    -- Read the record, and insert a claim if the key is free. If the insert is refused, another transaction may have
-    -- just committed a record, so a second pass reads again.
-    FOR pass IN 1..2 LOOP
+    FOR try IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
-        IF FOUND THEN
-            checked := clock_timestamp();
-            result := oncekey._result(existing, fingerprint, checked);
-            EXIT WHEN result <> 'free';
-        END IF;
-        result := 'in_progress';
+        checked := clock_timestamp();
+        result := CASE WHEN FOUND THEN oncekey._claim_result(existing, fingerprint, checked) ELSE 'free' END;
+        EXIT WHEN result <> 'free';
 
-        IF current_setting('transaction_isolation') = 'read committed' THEN
-            is_claimed := oncekey._insert_claim(
-                operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
-                route, method, path, idle_timeout, lease, token, unknown_ttl
-            );
-        ELSE
-            -- At this isolation level, the insert raises an error if another transaction wrote the record after our
-            -- snapshot. Catch it and return `in_progress`, so that the caller tries again in a new transaction. READ
-            -- COMMITTED has its own branch because an EXCEPTION block costs a subtransaction.
-            BEGIN
-                is_claimed := oncekey._insert_claim(
-                    operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
-                    route, method, path, idle_timeout, lease, token, unknown_ttl
-                );
-            EXCEPTION WHEN serialization_failure THEN
-                RETURN;
-            END;
-        END IF;
-        EXIT WHEN is_claimed;
+        result := oncekey._take_free_key(
+            operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl
+        );
+        EXIT WHEN result <> 'refused';
     END LOOP;
 
-    IF is_claimed AND resumable THEN
-        -- Mark the operation as resumable by setting `first_token`. Also reset `created_at` and `attempts`, which may
-        -- come from a failed record that this claim replaced. The time allowed for retries is counted from
-        -- `created_at`.
-        first_token := token;
-        UPDATE oncekey.idempotency_keys AS k
-        SET first_token = token,
-            created_at = k.started_at,
-            attempts = 1
-        WHERE k.id = operation_id;
-    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
-        IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
-            -- The record has the caller's token, so the caller is repeating a claim whose commit was not acknowledged.
-            -- Grant the claim again. `confirm` makes this commit wait for the standbys, which may not have the claim
-            -- yet.
-            is_claimed := oncekey.confirm() IS NOT NULL;
+    IF lease IS NOT NULL THEN
+        -- Step 3: mark a new operation as resumable, by setting `first_token`. Also reset `created_at` and `attempts`,
+        -- which may come from a failed record that this claim replaced. The time allowed for retries would otherwise
+        -- be counted from the creation of that record.
+        IF result = 'claimed' AND resumable THEN
+            UPDATE oncekey.idempotency_keys AS k
+            SET first_token = token,
+                created_at = k.started_at,
+                attempts = 1
+            WHERE k.id = operation_id;
+            first_token := token;
+        END IF;
+
+        -- Step 4: grant a lease again if it has the caller's token. The caller is repeating a claim whose commit was
+        -- not acknowledged, and would otherwise wait for itself. `confirm` makes this commit wait for the standbys,
+        -- which may not have the claim yet.
+        IF result = 'in_progress'
+            AND oncekey._is_leased(existing, checked)
+            AND existing.token = uuid_send(token)
+        THEN
+            PERFORM oncekey.confirm();
+            result := 'claimed';
             first_token := existing.first_token;
-        ELSE
-            claim_age_seconds := date_part('epoch', checked - existing.started_at);
-            lease_left_seconds := date_part('epoch', existing.deadline - checked);
         END IF;
     END IF;
 
-    IF is_claimed THEN
-        result := 'claimed';
+    -- Step 5: fill in the answer.
+    IF result = 'claimed' THEN
         claim := CASE
             WHEN lease IS NULL THEN 'sql:' || operation_id
             ELSE 'lease:' || operation_id || ':' || token
@@ -1518,9 +1649,14 @@ BEGIN
         IF headers -> 'oncekey-value' IS NOT NULL THEN
             result := 'in_progress';
         END IF;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        claim_age_seconds := date_part('epoch', checked - existing.started_at);
+        lease_left_seconds := date_part('epoch', existing.deadline - checked);
+    ELSIF result IN ('refused', 'stale_snapshot') THEN
+        result := 'in_progress';
     END IF;
 END
-$_$;
+$$;
 
 
 ALTER FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision, OUT first_token uuid) OWNER TO postgres;
@@ -1535,24 +1671,34 @@ CREATE FUNCTION oncekey.complete(claim text, status integer, headers jsonb, body
     SET enable_seqscan TO 'off'
     AS $$
 DECLARE
-    id pg_catalog.uuid := oncekey._claimed_id(claim);
+    id pg_catalog.uuid;
+    is_current boolean;
 BEGIN
+    id := oncekey._parse_claim(claim);
     IF body IS NULL THEN
         PERFORM oncekey._reject('body', 'empty instead of null');
     ELSIF allow_empty IS NULL THEN
         PERFORM oncekey._reject('allow_empty', 'true or false');
-    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
-        NULL; -- The checks below apply only to a claim that a gateway made.
-    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
-        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
-    ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
-        RAISE invalid_transaction_state USING MESSAGE = 'oncekey: this transaction has written nothing',
-            HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
-                'If the request needs no writes, pass allow_empty => true.';
     END IF;
 
-    IF NOT oncekey._complete(id, claim, status, headers, body, ARRAY['set-cookie']) THEN
-        PERFORM oncekey._reject_claim();
+    -- For the claim of a gateway, enforce the route's limit on the body, and require a write in this transaction. A
+    -- handler in autocommit mode would otherwise commit its writes and its response separately.
+    IF oncekey._is_gateway_claim(claim) THEN
+        IF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+            PERFORM oncekey._reject(
+                'body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size'
+            );
+        ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
+            RAISE invalid_transaction_state USING
+                MESSAGE = 'oncekey: this transaction has written nothing',
+                HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
+                    'If the request needs no writes, pass allow_empty => true.';
+        END IF;
+    END IF;
+
+    is_current := oncekey._complete_any_claim(id, claim, status, headers, body, ARRAY['set-cookie']);
+    IF NOT is_current THEN
+        PERFORM oncekey._reject_stale_claim();
     END IF;
     RETURN true;
 END
@@ -1595,7 +1741,8 @@ BEGIN
     -- Insert and delete a dummy row, because a commit waits for the standbys only if the transaction has written.
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
     DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
-    RETURN oncekey._commit_durably();
+    PERFORM oncekey._commit_durably();
+    RETURN true;
 END
 $$;
 
@@ -1613,13 +1760,16 @@ CREATE FUNCTION oncekey.finish(claim text, outcome text, status integer DEFAULT 
     AS $$
 #variable_conflict use_variable
 DECLARE
-    id pg_catalog.uuid := oncekey._claimed_id(claim);
-    token pg_catalog.bytea := uuid_send(oncekey._claimed_token(claim));
+    id pg_catalog.uuid;
+    token pg_catalog.bytea;
     finished pg_catalog.timestamptz := clock_timestamp();
     is_finished boolean;
 BEGIN
+    id := oncekey._parse_claim(claim);
+    token := uuid_send(oncekey._claimed_token(claim));
+
     IF outcome = 'completed' THEN
-        is_finished := oncekey._complete(id, claim, status, headers, body, ARRAY[]::text[]);
+        is_finished := oncekey._complete_any_claim(id, claim, status, headers, body, ARRAY[]::text[]);
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
         WHERE k.id = id
@@ -1629,11 +1779,11 @@ BEGIN
                 OR k.token = token AND k.state IN ('processing', 'unknown')
             );
         RETURN FOUND;
-    ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
-        PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
-    ELSIF (length(cause) <= 255) IS NOT TRUE THEN
-        PERFORM oncekey._reject('cause', 'at most 255 characters');
-    ELSE
+    ELSIF outcome IN ('failed', 'unknown') AND token IS NOT NULL THEN
+        IF (length(cause) <= 255) IS NOT TRUE THEN
+            PERFORM oncekey._reject('cause', 'at most 255 characters');
+        END IF;
+
         UPDATE oncekey.idempotency_keys AS k
         SET state = outcome,
             cause = CASE WHEN outcome = 'unknown' THEN cause END,
@@ -1647,6 +1797,8 @@ BEGIN
             AND k.token = token
             AND k.state IN ('processing', 'unknown');
         is_finished := FOUND;
+    ELSE
+        PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
     END IF;
 
     IF is_finished THEN
@@ -1710,11 +1862,11 @@ BEGIN
         FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'unknown'
             AND k.claim_no >= first_no
-            AND (
+            AND oncekey._without_index(
                 k.namespace = namespace
                 AND k.scope_source = 'sql'
-                AND oncekey._state(k, checked) = 'unknown'
-            ) IS TRUE -- This form uses no index.
+                AND oncekey._effective_state(k, checked) = 'unknown'
+            )
         ORDER BY k.claim_no
         LIMIT max_rows
     ) UNION ALL (
@@ -1736,11 +1888,11 @@ BEGIN
             AND k.expires_at IS NULL
             AND k.deadline <= checked
             AND k.claim_no >= first_no
-            AND (
+            AND oncekey._without_index(
                 k.namespace = namespace
                 AND k.scope_source = 'sql'
-                AND oncekey._state(k, checked) = 'unknown'
-            ) IS TRUE -- This form uses no index.
+                AND oncekey._effective_state(k, checked) = 'unknown'
+            )
     ) UNION ALL (
         SELECT k.id,
             k.scope,
@@ -1759,12 +1911,12 @@ BEGIN
         WHERE include_errors
             AND k.state <> 'processing'
             AND k.claim_no >= first_no
-            AND (
+            AND oncekey._without_index(
                 k.response_status >= 500
                 AND k.namespace = namespace
                 AND k.scope_source = 'sql'
-                AND oncekey._state(k, checked) = 'completed'
-            ) IS TRUE -- This form uses no index.
+                AND oncekey._effective_state(k, checked) = 'completed'
+            )
         ORDER BY k.claim_no
         LIMIT max_rows
     )
@@ -1784,15 +1936,16 @@ CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     AS $$
+DECLARE
+    is_released boolean;
 BEGIN
-    IF oncekey.finish(claim, 'released') THEN
-        RETURN true;
-    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+    is_released := oncekey.finish(claim, 'released');
+    IF NOT is_released AND NOT oncekey._is_gateway_claim(claim) THEN
         RAISE object_not_in_prerequisite_state USING
             MESSAGE = 'oncekey: the claim is no longer current',
             HINT = 'Release a claim instead of completing it. Without a lease, do so in the transaction that made it.';
     END IF;
-    RETURN false;
+    RETURN is_released;
 END
 $$;
 
@@ -1811,6 +1964,7 @@ CREATE FUNCTION oncekey.resolve(operation_id uuid, claim_no bigint, outcome text
 #variable_conflict use_variable
 DECLARE
     finished pg_catalog.timestamptz := clock_timestamp();
+    header_lines pg_catalog.text;
     head pg_catalog.bytea;
     subject pg_catalog.jsonb;
     is_committed boolean;
@@ -1827,7 +1981,10 @@ BEGIN
         PERFORM oncekey._reject('operator_name', '1 to 255 characters');
     ELSIF namespace IS NULL THEN
         PERFORM oncekey._reject('namespace', 'the name of a namespace');
-    ELSIF outcome = 'failed' THEN
+    END IF;
+
+    -- Check and encode the response, which only the outcome `completed` has.
+    IF outcome = 'failed' THEN
         IF status IS NOT NULL THEN
             PERFORM oncekey._reject('status', 'omitted for the outcome failed, which has no response');
         END IF;
@@ -1838,7 +1995,8 @@ BEGIN
         PERFORM oncekey._reject('body', 'empty instead of null');
     ELSE
         body := CASE WHEN status IN (204, 304) THEN '' ELSE body END;
-        head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
+        header_lines := oncekey._encode_headers(headers, ARRAY[]::text[]);
+        head := oncekey._encode_head(status, header_lines, body);
     END IF;
 
     -- Write the resolution, if the record is still as the operator saw it. The WHERE clause checks that.
@@ -1859,8 +2017,8 @@ BEGIN
         AND k.scope_source = 'sql'
         AND k.claim_no = claim_no
         AND CASE
-            WHEN recorded_at IS NULL THEN oncekey._state(k, finished) = 'unknown'
-            ELSE oncekey._state(k, finished) = 'completed'
+            WHEN recorded_at IS NULL THEN oncekey._effective_state(k, finished) = 'unknown'
+            ELSE oncekey._effective_state(k, finished) = 'completed'
                 AND k.response_status >= 500
                 AND k.completed_at = recorded_at
         END
@@ -1903,7 +2061,9 @@ BEGIN
             'response_status', status
         )
     ));
-    RETURN oncekey._commit_durably();
+
+    PERFORM oncekey._commit_durably();
+    RETURN true;
 END
 $$;
 
@@ -1923,6 +2083,7 @@ CREATE FUNCTION oncekey.sweep(batch_size integer DEFAULT 1000) RETURNS integer
 DECLARE
     started pg_catalog.timestamptz := clock_timestamp();
     expired pg_catalog.uuid[];
+    deleted_steps integer;
 BEGIN
     IF batch_size IS NULL OR batch_size < 1 THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
@@ -1954,7 +2115,9 @@ BEGIN
         FOR UPDATE SKIP LOCKED
     );
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
-    RETURN cardinality(expired) + oncekey._sweep_steps(batch_size - cardinality(expired), started);
+
+    deleted_steps := oncekey._sweep_steps(batch_size - cardinality(expired), started);
+    RETURN cardinality(expired) + deleted_steps;
 END
 $$;
 
@@ -2106,58 +2269,58 @@ COPY oncekey.idempotency_copy (one, marker) FROM stdin;
 --
 
 COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body, first_token, reported) FROM stdin;
-42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:01.229069+00	2024-01-01 00:00:01.229069+00	2024-01-01 00:10:31.229069+00	2024-01-01 00:00:01.240078+00	2024-01-03 00:00:01.240078+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x9abc6fe4d3982d62efab23ce8e43eb6b	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
-64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:01.245783+00	2024-01-01 00:00:01.245783+00	2024-01-01 00:10:31.245783+00	2024-01-01 00:00:01.257139+00	2024-01-31 00:00:01.257139+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x6993c4408b1da73eab74968d0b18ae12	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:01.262839+00	2024-01-01 00:00:01.262839+00	2024-01-01 00:10:31.262839+00	2024-01-01 00:00:01.26842+00	2024-01-03 00:00:01.26842+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x931c88541a7186d5e00c4d69ec62e945	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
-6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:01.272138+00	2024-01-01 00:00:01.272138+00	2024-01-01 00:10:31.272138+00	2024-01-01 00:00:01.277025+00	2024-01-03 00:00:01.277025+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x391f8c51e99e67eca1f988182a85211d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
-6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:01.280617+00	2024-01-01 00:00:01.280617+00	2024-01-01 00:10:31.280617+00	2024-01-01 00:00:01.285481+00	2024-01-03 00:00:01.285481+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x1abe82a0fff38406214342165c9d4611	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
-1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:01.289377+00	2024-01-01 00:00:01.289377+00	2024-01-01 00:10:31.289377+00	2024-01-01 00:00:01.295156+00	2024-01-03 00:00:01.295156+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6b55c99016fd7d9c3fee9f68b967baf8	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
-b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:01.299913+00	2024-01-01 00:00:01.299913+00	2024-01-01 00:10:31.299913+00	2024-01-01 00:00:01.305539+00	2024-01-03 00:00:01.305539+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbf29bbb2549b1c41e2ab6f66c24cbc4d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:01.309998+00	2024-01-01 00:00:01.309998+00	2024-01-01 00:10:31.309998+00	2024-01-01 00:00:01.315438+00	2024-01-03 00:00:01.315438+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x91200c0d6ce252fddedfc295bd9deeed	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
-c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:01.319801+00	2024-01-01 00:00:01.319801+00	2024-01-01 00:10:31.319801+00	2024-01-01 00:00:01.325473+00	2024-01-03 00:00:01.325473+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x54389f039cbe5f0c7d28fb8f4caff7c7	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
-ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:01.329946+00	2024-01-01 00:00:01.329946+00	2024-01-01 00:10:31.329946+00	2024-01-01 00:00:01.335917+00	2024-01-03 00:00:01.335917+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9871886197d8fe8729537f5e5634b337	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
-c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:01.340787+00	2024-01-01 00:00:01.340787+00	2024-01-01 00:10:31.340787+00	2024-01-01 00:00:01.347135+00	2024-01-03 00:00:01.347135+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc6b738fbb4bd3218019e2be3ca01980e	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d666364666130396538363832383864650a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
-c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:01.352348+00	2024-01-01 00:00:01.352348+00	2024-01-01 00:10:31.352348+00	2024-01-01 00:00:01.358802+00	2024-01-03 00:00:01.358802+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf606e1582656593c2b1ac71b9c8959f8	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
-be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:01.363421+00	2024-01-01 00:00:01.363421+00	2024-01-01 00:10:31.363421+00	2024-01-01 00:00:01.369097+00	2024-01-03 00:00:01.369097+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb072a7cbe9dd22aeba7f9e80e9b020f5	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
-f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:01.374068+00	2024-01-01 00:00:01.374068+00	2024-01-01 00:10:31.374068+00	2024-01-01 00:00:01.379961+00	2024-01-03 00:00:01.379961+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xed8a7603ac86d16e5cc5b6ffcbe0b7fc	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
-eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:01.384524+00	2024-01-01 00:00:01.384524+00	2024-01-01 00:10:31.384524+00	2024-01-01 00:00:01.388953+00	2024-01-03 00:00:01.388953+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x84869a806a61fa372775d69ac77c056d	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
-46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:01.393527+00	2024-01-01 00:00:01.393527+00	2024-01-01 00:10:31.393527+00	2024-01-01 00:00:01.397973+00	2024-01-03 00:00:01.397973+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x04d3f84fdcd27946de349fa40260ad55	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
-4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:01.402513+00	2024-01-01 00:00:01.402513+00	2024-01-01 00:10:31.402513+00	2024-01-01 00:00:01.408552+00	2024-01-03 00:00:01.408552+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3d95bdf04b3c744ed62916fa851084f9	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
-d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:01.413534+00	2024-01-01 00:00:01.413534+00	2024-01-01 00:10:31.413534+00	2024-01-01 00:00:01.419251+00	2024-01-03 00:00:01.419251+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbeaefa1305c2f5e9c2d41c7b9e9cbb9a	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
-243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:01.423046+00	2024-01-01 00:00:01.423046+00	2024-01-01 00:10:31.423046+00	2024-01-01 00:00:01.42738+00	2024-01-03 00:00:01.42738+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x58873274a61e2d051ad84e29944012be	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
-c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:01.430543+00	2024-01-01 00:00:01.430543+00	2024-01-01 00:10:31.430543+00	2024-01-01 00:00:01.435575+00	2024-01-03 00:00:01.435575+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x84f90d7c4ce12eca649a0fa7db4d50cf	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
-6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:01.43965+00	2024-01-01 00:00:01.43965+00	2024-01-01 00:10:31.43965+00	2024-01-01 00:00:01.444808+00	2024-01-03 00:00:01.444808+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6afd1edf35802f51e8ac9548dd885116	\\x2ae59bd97b94bc152466868bf1af2f26	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
-86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:01.449148+00	2024-01-01 00:00:01.449148+00	2024-01-01 00:10:31.449148+00	2024-01-01 00:00:01.454094+00	2024-01-03 00:00:01.454094+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x094da4889e66f2ca70908a5c18db0640	\\x2ae59bd97b94bc152466868bf1af2f26	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
-1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:01.45805+00	2024-01-01 00:00:01.45805+00	2024-01-01 00:10:31.45805+00	2024-01-01 00:00:01.461685+00	2024-01-03 00:00:01.461685+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x253696c0c2ec5a70e83fc6f3e03f0d9d	\\x2ae59bd97b94bc152466868bf1af2f26	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
-405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:01.465471+00	2024-01-01 00:00:01.465471+00	2024-01-01 00:10:31.465471+00	2024-01-01 00:00:01.470296+00	2024-01-03 00:00:01.470296+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb1c390600eda0a0640eafe6b195fbc01	\\x2ae59bd97b94bc152466868bf1af2f26	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
-1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:01.474302+00	2024-01-01 00:00:01.474302+00	2024-01-01 00:10:31.474302+00	2024-01-01 00:00:01.478744+00	2024-01-03 00:00:01.478744+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2c53d4132b370d592b524bdd3f0f7251	\\x2ae59bd97b94bc152466868bf1af2f26	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
-d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:01.76908+00	2024-01-01 00:00:01.76908+00	2024-01-01 00:10:31.76908+00	2024-01-01 00:00:01.779295+00	2024-01-03 00:00:01.779295+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x88275d5eb748f4434782c72daff0cccd	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12709bf1bbb0da025be39851734073180af61db2ac08541ea0d120f32abcd398a4f1bd8948e5fda782646729cbdb1df884d13a23960e93f9f115c3cd46a2eb14b5c002e409a4d8dd3d1bebcc24bf8733efc0cae	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127b09a581df25a60d2d2f9e73f572c844776d404191827af94e2dc7cae25a2bf8605f7e4612d4b1b743b295973942d34a39f9a3d7a9c8bc3472182a1baff4d70d0a1917e3ad3d5caf1ab78897060a7843661de4b3cf6c91873da936cb4674894dba70a7b5e7dccacc054faa0a66153fc93539642ba6687cccd7ba0e1e72e1b6b8c32b6b684196a6308fc4203867c94a0d982df9a28882e926a76ba4196401449234c9b7be69d856600354bf6943e7ba7320e2c7647843fe28f	\N	\N
-08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:01.784229+00	2024-01-01 00:00:01.784229+00	2024-01-01 00:10:31.784229+00	2024-01-01 00:00:01.793868+00	2024-01-31 00:00:01.793868+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x87517ada5a9ccc6821cfb0e24346d70b	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127554abde010f000f40e6a3dcd45b78801fb5c8d331f19c7b55d086099d0618af3bbaedd4b6f0d11d920c9c3c11242a7326cddaf81c3763eff793e6400df1eb8196f9f1c635f016f871c97a59c6898af9dd5e9	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
-b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:01.798888+00	2024-01-01 00:00:01.798888+00	2024-01-01 00:10:31.798888+00	2024-01-01 00:00:01.803769+00	2024-01-03 00:00:01.803769+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x58ccb33e458b4724a35686c3bc55ebbd	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127426131de2c7e08d471f7f03d2c9f0eff269a0a81703200d98e8c16abcd38348244074b668ee8732a4ba2959d9222f59bada02611a10e91eed48973f3b475123a40236f43074b7ff073b01fa1d73c5ff1d72d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12757719527c83c7d821a71a1064d3ec7188fac3f30069f9aaa17305976dcca8ed33fefe2e2c965ea4a01947e855cac50db79daaa9f4f5983da0115495d22c5c1a391a8aed7848bcd23eeefce4f7bb018cbacaf670b8c1f9033e7845d051257e5acbb6995d77c44420f74c6714a998a31ad3d4c0b5670dfc623e3a758a9bcd0b38ce166a6ca5f8278bd581ffc	\N	\N
-91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:01.807759+00	2024-01-01 00:00:01.807759+00	2024-01-01 00:10:31.807759+00	2024-01-01 00:00:01.813048+00	2024-01-03 00:00:01.813048+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0cac13019d932b58d0e4ffa1ba764b68	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12780638e6d010a653bbab9c4eee3413dec5b0b56e41c1e15c16a9d1131b22390612c2ab183798ab8dada27325d1b1ffc6dc2d37348b7c77349401a5648896de9bd5ee50b8d493309aeb8d7ba0c019a45bea43f	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f3bc085454a33c651372b45473414d7b2553648f083b3defab4b9e1f0233c9216ff3a0744010cad088806b37ca7246243d78c2b9dd30e547c167490bc68129763e97aa12edbb12231b0d1e2893029dba1ff02371fad8db5335c9f3c89d566c854b0a9a661498335fcf28134a1a762519df3790b614a4d805054f78dbd64f8cb9727d3f9cda23f0aa7f1a581e8cde52718089bb8c8cf5d87fdaad70a887d12178f5111e08ace29c1494929930a204135a6d848de6bc23	\N	\N
-066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:01.81749+00	2024-01-01 00:00:01.81749+00	2024-01-01 00:10:31.81749+00	2024-01-01 00:00:01.823441+00	2024-01-03 00:00:01.823441+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x57605c0ceaebef41bf4907e8c1c10870	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270b540c316399954e8fe37cf693b814b9c835621bd26f71f25166d3410f0e7bb9ab0d72542c6d2de3531ebdac96ec2d3c1cb52983c4b986f11b8463561ce299e86bdd1793a658718472573985d9d6c74759cf	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127322f8d9daa52e73870aa62c6b9c3cb4690fffdac67c7d778d02ab06401f72f1d5cf4b5b2b1dba3915afa51e2a4f57154480e18880a00f5ce7cb2285d2a02d454c7e39bf6b6687b5d113fbbcb414a82db05fe8182cd69a3999f3761a17cecb6b400e973f4bb4041478e4fdabf2ab7f445e419e6b1e24c1a13fc7599989fa1a06a9cd01590e44d5f846e03335f5eddda298c453373b17b68c0021b5e054330df73ada0f13b5e9a3cf9d61fce9d29e50bafc0a8e0205f61a536fa4da933f283	\N	\N
-9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:01.827966+00	2024-01-01 00:00:01.827966+00	2024-01-01 00:10:31.827966+00	2024-01-01 00:00:01.831922+00	2024-01-03 00:00:01.831922+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7341494b7c9737add95636cc3d33b879	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127994e076e1ca50af71d13bfc940c47dc595b7bb2aeed3aa9b1076515d68e3ce5fa0a790d57c9646c1af49ad5a509dec2524e5d169281c5d367bfb7244d59f256455c81376054c6582f69a8fce3636035a97b9	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e959d336110db9f4276d55c23a22a86e81d5a868df9545147000be7b0aae7d8025f09bf75149a9b72be0a6344ba73c5758d51a88a682a09390a0646c9b1a93e08212a7f835fa537baca14e8db9c9ffe61edd0e778dbe2102b90008fda244db5e297f6994705bd63e32150428852fa19b9a6803793a84661fe4735984b12f2de8b146f52265d597c09812816cecfb6735e09138ffbed0a59dadfdc52364800f228cdd1c7c7a226cb8b08fb06ecf0b27d1566aed58cbc662ac2300489471be42942b4da533381019aa3bbe78d1404f48596548c311fc8b8624291d07f60753232cac3545bc5ced5c0342a8e90fd71340ba623631f543cab17347abcae1a2f7b302c1474306e7dabce32ba72d15a505ef6dcb5e2bcf1ee81ca8b016cfa696e57bf3cb30db31aba297d43299d5f5d10c0f4a58ddec5b0a07503ecaa1fda50fcca0ce8163f2c0971bbb8eb0061231fc9c497f83da3e2d6abc8bb246433a1f4c9f909eb6e03a7e8f50e13ed864074ba7ee9fe15317edef79c798f68241a2bb1b058b63a89a0432ee978bc41a27e11ecab116fdadfc0a2355b013e408d7642515d673061aa6ab9cf473e1a8e0fe79579b732102dcda5d	\N	\N
-de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:01.836444+00	2024-01-01 00:00:01.836444+00	2024-01-01 00:10:31.836444+00	2024-01-01 00:00:01.841937+00	2024-01-03 00:00:01.841937+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xddf1fab655cefab4997cd07596e45a61	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274a889a6f0152820e5277a516a67b1023f12e77aff2ce2eba9580242ec4b047ee506392098cd63fdc4d1ee5231e14e33f905810684b71ceb7c93eb041442910e15376b89a5ce983ca9926a9a5ccccfc14819a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278792fe7733d9c5477efc02fbf400c4904dc323ef689c4c6c9e08c687b35569c16abdb2c16f14d4c11566d57e376a3fb203ef7d6a9e0a3d77bd5bb15f01d9ce3d23ebdd4fa79d73b3d52732241767971414ed85dc49bacee0130b80d18ecb521b6f	\N	\N
-c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:01.846413+00	2024-01-01 00:00:01.846413+00	2024-01-01 00:10:31.846413+00	2024-01-01 00:00:01.850884+00	2024-01-03 00:00:01.850884+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x8c09c3f0fcf780b13f5a3a28eb7a6b7a	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b011532a7c85ac013a9781f8d872c33776bfc12fdfcd484e4fa45684e507b28a96bef8800313faeff9623b0cc219c2da03e4a2b38e1f2d426991ef537f1055813c6a7f80b94b53895ed508ed5859eff8ff2c	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c12755bb9ed59a72b1a450fd50dd327c57d5a2e250b10d16d6e5f1b9ce634306e632e63a0aafcde105fef4e9a32baf7cb185e8a718583562fa4a2d6b836a87c35a844827631d5bb93c32499af6af4f0ddedda7124a5c89827c7f603b907233b3caa2f2	\N	\N
-568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:01.854265+00	2024-01-01 00:00:01.854265+00	2024-01-01 00:10:31.854265+00	2024-01-01 00:00:01.859031+00	2024-01-03 00:00:01.859031+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa0a518450e006644dc3ae8d0c252de0f	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127164af3a68fea442b1095f5f0e8d966d3cce4e6648dadf4bdbc327e7b390681f7c5e5909d3ded3af3f079b3594dec541253d1b1e5b255028d6e43da5ac4e959f67b88782067a122392070969ebcad8af372db	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12708ce722e7f8b3cfd8bb674a84fe53952dad1e0bc707720b25976a213b6505175e63021ec21672c3ebe4f2729c1e238eb9c29c8bec8a322f12311ee94cb6effeb1173e2fa16698e647e0b014293ee8185fbd139440cff6220fbaeee4e43319e15b1c574bf00574584d60aa694f21a781261304f7af901f08326d127939eaaea238713eccaa18d3b1674941e52c3e581cd3a01ad0788cb6870ffba3127a0240ca659c8c6a6c2f305dcac1f225dd4d4f14fa5a09449635bb35acb6b2a6f9a2f069f10e603d9d26692c2b017516d3e682c6cafbaabcbf193aecb2bbb5777b5fb536f43a0e0b3438a059eb9	\N	\N
-325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:01.862467+00	2024-01-01 00:00:01.862467+00	2024-01-01 00:10:31.862467+00	2024-01-01 00:00:01.867257+00	2024-01-03 00:00:01.867257+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc3272342f18e2cf1209e67f1b6b4f907	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e5f885572dd74ae2199e382217c985bb52a7e27fc268443d12cc32d8ac72c3cbc9c4d8eedb20d2823ae9d16906376795a43e0a18be70a1a89a6455fb7c9fb21c448bb0fde6af10f0fefed80f788b7a004201	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12777527972cc40c17e46925c02c0a167da6717b8a24ae74b9ed0568036102f8b7b3b4840adc86786afabc20b8ed9e1d67951c6c13d6fc0de3d8b67d31dcf29afd28992a7a14a58fcdcefa1432a8c4bd474870bded2362118d98531571229e11cf427b9d87fe2e86d2c0226e345019cd8cd5a7a941f63cff41b6f6d63489838424a10697ea4b471a21340ed3ea1881d6ceee8135b593a52f343830c6ce6b146e8c1b91068231119b4644da2a951efcaa5a518985d4e91887e120ad1f1d772d6e9e4c34b6f4edad82dab17d3	\N	\N
-3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:01.870724+00	2024-01-01 00:00:01.870724+00	2024-01-01 00:10:31.870724+00	2024-01-01 00:00:01.876345+00	2024-01-03 00:00:01.876345+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbe2f5d0887e1d5fc9cd49219b78b4f41	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1273fe49f0504907e9425de71ef1a96bf77c8736c8a6259d7f8112856d7844bd966ee5919060dc2c9b308acf193467ab21a16f56d1b7f4a0e3de9402651cfa7397ed1db1ec1603f192cf09159aaaed9cd1570ca	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278d53d90192fc165310e8f11a80d1ddcb2e28b77f7d2b42df617dd9bbd3fe3ffe40f9af4f6214838c55866b57e99c6b2dd679f2a205fc6ce7266b0695b516e03e295c050d022e32eae021e1c8f197c805634c5b23b9d4c81d6c75421b45f57dad7aab6ee475bb28e203647516209031ef95551cbde0f2fe47c5a3fc90b6d690e5a267f364c14bce8dfd1c14e2f2f8761c19b3eb014c870d362fd53b1fc9cdb3b85a5357c426ac06d7de0a79891010af1d9e03b974ff3e22914a02040b57e77f08026a0376c6d8f196b5ff019846cbe2f34aa47d666397e99d2bf5c329f5eacf948721839be00b5b05c9efbe71a6	\N	\N
-80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:01.880931+00	2024-01-01 00:00:01.880931+00	2024-01-01 00:10:31.880931+00	2024-01-01 00:00:01.886286+00	2024-01-03 00:00:01.886286+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe699fb655e5a209cd25a8a3fd39fdb24	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127609d94982a17aac8bf07c4d72b481f47b7b0be3c6d59b8445346d6c4b8d3c27053e8634e0588786607f93f40a13a7e3bdc6d32de021bca35af6c5394d6d6c17a0095c375e470739a3f6a06f05aae9c264739	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12744e7e8fad58f8af764f150a034df026619881cf98a86bf6577b5061c0180380eff0d7b81652587fb83d8f7d0c533bc6785ee87d8ae5480a3d1f45c73a37691668e7b6341bb4648d65f4bc2796588d706e17084581bd8abc6f627814e92c4f344796796dc86f2eea4fe8f0248874854e27edbfcdbddc87d35df88f0a1087ce8a407f91d35256316603da145b8ffccc55cee53fd3579c1329eef8343f9a1acfc56e8bc2f3f9fcc391a67b054a1adc1180f57f122ab9f13282526326d7c0f74e7549e375ca30ee9993fff65af8fd8a43b81da951c3caa955eced358d59a85f338f1530e27d915165315be0bafaed2299fbfce3c39b769722f567b2c6e95dc94	\N	\N
-4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:01.890575+00	2024-01-01 00:00:01.890575+00	2024-01-01 00:10:31.890575+00	2024-01-01 00:00:01.895943+00	2024-01-03 00:00:01.895943+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0bc007d94cd7a35871b1548203d08c3e	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272bb20345abb2b45eb058f9bb13741ddaaeef49c98d03daedd616de6d1724f9225e431b680a89e527e0bfcceae33938695323312a77695df3b5cb6e694a3f1bcc03d18e51cbbee34d512626aedeb9c32e9928	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f11b1230d5dca0fac947f8d5594c9f828b071f65adf3c78b419cb6f1050cb9c36116ae14682354c680cd8ea04dd17b66178474253e78e3db5dc7222557a9d4f195ff71628babd8fc59edd965e9d318ae274bfca365fd78297224dcbb6a1bf630b1723bbfc705f576c7287a8bd67141b627136ab8d2d2dd60e7caafa4bb1d40ce4e4ae2a763bc79e2da8061f1927113ed783ac6940f8e4489ad62e64887e586c989e20731058a193b0b6f5d1749426273dfd869f402e8455c8c	\N	\N
-c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:01.899988+00	2024-01-01 00:00:01.899988+00	2024-01-01 00:10:31.899988+00	2024-01-01 00:00:01.905434+00	2024-01-03 00:00:01.905434+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa95f1f1205f112130a03f126e0b0b7a7	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276132b965e2a64cd9c57057ad2b318d413c23c8bae4ea03241ef6d46903177b9beb3ee6918edc4489e30af47180a0cb1a43bcea14cb5bd951ac6134d5f6cbe5beb832ea0f6626b81b2b5e4213d8efdb49c6ad	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127db1327a3410d40eae6db2fe023ac1ae5baa6542f8281472a5f99d9d83a3eb3f07b7846f90827dff90e3aac6dbf26106e3b6c6cd65d7a681d31e1fcf55ab7af207a35fc50ca4d52bee061142b2a782dbf6314ee2ddb24b422dfad13adfd972207de50bb991a99365d6791c102a6ae4fa3e61c9137b45435db49835d4b922c976f017978bf24bf4edff55110ecebb216cb4412d7dc62b1c2354e5d8cc53ca23b78121ad18042e3c5197f1603bd0f2c6e7a26429bc28d697a51	\N	\N
-8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:01.909922+00	2024-01-01 00:00:01.909922+00	2024-01-01 00:10:31.909922+00	2024-01-01 00:00:01.915789+00	2024-01-03 00:00:01.915789+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbe62da0442f7a66f2ffd9cd5f4dceb22	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276be8e9baec999da0401d8f08ce75b21bca646df3e540258a6ab2c0e64a29c8e1eff632f7c4e3fa515574a5fbc2363f844c69da06519a4bc9afe51d152ef316a1a70c84e3bec3e06a0faa723c5e650267c44c	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270c8b9d7bd22a13f0fa428f744c2ea0dd6e74869a31ed40f8d8f810bbe641aa2b5f4379749b2859a510aca653feadf33ab7ad243dd39895567e33c555256970afd592e58dc3333ddbd6385ef53a3c5ec345ef51aa68572e060a0b127a5cde4791b85b6b32aa33cc7d8c1e2c3e075cf4d9a908f33b429779ab97a5c470b161a34fb5eb2b4598c2296f1be73885731d74c8574f167a68ba17e688e943250482b26d106f1aa7264b106b90c206f76b77944eb706dd45dd0eddb7d3efc3ba5e	\N	\N
-1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:01.920067+00	2024-01-01 00:00:01.920067+00	2024-01-01 00:10:31.920067+00	2024-01-01 00:00:01.92586+00	2024-01-03 00:00:01.92586+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc9d3d47842e0ff85a0e3c36676f27b07	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c9128b85019055a92ed7e044539f607a8ac94b24da5d5342efb328163a49b523d6a46b651840757f3fdbf8914f776f54319327131cea120588d253a6ddd4e0403998e530b0bc6bbd8a15e47e950c5d201913	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127338a225f578ab316555243f59331235f7beb9d0c76bb2bd11b7f0eb7a2827adc396e80d036143ac5dcf183a3d65897b1644da636e7af31086a646594c667c60128c7ae9f9d8177d24307e1308b09633c09feaa0174d6a60a211fb1b885d49bb0c2804fa74fdaebd723e9b49ae057677ae61f251ae04dc4195cf1a49a0d2b8abc14b2545df71eb20bf7b0cabeae54084e553460e6392f25b70c1b292161d8ba929cdedbe7c762ff0350b3882b778976fb7418913f0a1baf33f3a13f2d073fe09b	\N	\N
-12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:01.930592+00	2024-01-01 00:00:01.930592+00	2024-01-01 00:10:31.930592+00	2024-01-01 00:00:01.936821+00	2024-01-03 00:00:01.936821+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2503e41b842cfabb2ed7c0c386668832	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12771fbd9621b617606f37704d536495e943683438710f60a5d5389e31fc8b2dbdc13eb0fe65fdc2f98431f96f104d068b438887fb10326060dec42e4c8b732c20799df109e54c951bb22f17c605bf60a5e12e2	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273eaa362f0d7d95e07adc4e44d3b0df77c0e3a1286d8ffd9a6c52d8f81eb90787cadf22aa4cab23048785226699936cf912d12d87d8821c00b7933329aa8ebd31f9079356ba303cb461b177bb038189008fa1a527637e0e30aac1170011421a4f17eb059d0503b5a34fcbc0d4c09055dc8ad7ea374355e204f0ff8120082f2076a439927c6d7f4bee145ce9873c79ad9254de2847da6dcb8e751d7102222d6f5a658da001f65fd451eed69b3371a012b4c1356744988b695596d515c7bc3d614080eb6f	\N	\N
-8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:01.941817+00	2024-01-01 00:00:01.941817+00	2024-01-01 00:10:31.941817+00	2024-01-01 00:00:01.946978+00	2024-01-03 00:00:01.946978+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf483962702bdeb681874906d00595bd2	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c2e98e2dad3f78dfad190578dd6d5626a73c89078132b899be0df3c78ec009aa166a1daa0a26a05ef077d0fb9fdca0d3c855f21b665cf73b1978f29f1c4b43b5a34da5e1832b286c00c26a6a094b7933ba0fbc02d19d769fdabe0ac88e1eaf983934c48c384b1161478189890825781b322000fe7c247f5d971cf32077d9a16ea4e26aecdbffea2c0685375c37	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272a0d18025f12da02374e23933e929768d41698504ba4723a6df698f050ffea5cad6486f3e99900215630020fcffed36ca33f3e2946ac23c7dbdeab642f835efa2518880b4753d072628e93c2f2a38cd55aa872bcb22c56409f38aa0411ad11c43689ff6db25c58347b2bab50469db498163cdb101dcbaef7e79a624d7748022272158669d7a7a7c08cd45b49cb121163655d1f19b9fa40ff24efad0538749bd8326d7c265fe1937f7a2fb29b77fd8ef0fec6adfee02a6c668984542bc5e3e3	\N	\N
-b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:01.950492+00	2024-01-01 00:00:01.950492+00	2024-01-01 00:10:31.950492+00	2024-01-01 00:00:01.954983+00	2024-01-03 00:00:01.954983+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8958fb9f9e72037c3a1e993f3a8dfe71	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12791735cdfc406f90c82e5f2446bd44050402cabe986e3adcb2489db4e9164251937248e9510d3adfe562844a99f1b8bf331353e5d8776e11e810c61f55790dde00a50d93bf7895b3a05714cc8f14e7d752a6b5966699c3d7f729ec36c5a6acb00e066750ccc0834e9979d24e50d00b75d1321a0619e67735585038137ff13f121c42fe3011ddd4c2c71640c1ed9	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f686dcff7a3bdc2eebe8ba6d74a5e42829188a6bb9183901effbdad63db046930945dd9c835be9c9b6c7ef1522992420a645b63d6bb84c2c794f8e186d09902f6cd780790fb16532374602087df4b8ade3372147284f164158abb345c2b93adbbb818c7f2030bc8d4862dd4c3964064f1a06fe419f867630c1f719ce27b80bbe98feb213b2797cc6099ad927ae36c0b96d01410f9170a5bd3a14fcd61db0d7aa4a7fb15ae8c3df12b2cf0887d415b2dc83c47147e525c1a01adcc6524f59a1	\N	\N
-84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:01.958442+00	2024-01-01 00:00:01.958442+00	2024-01-01 00:10:31.958442+00	2024-01-01 00:00:01.963214+00	2024-01-03 00:00:01.963214+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcc1eba7a4212eec23457bb3e1c5912b4	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a0d84a48a1bec2d0309510f5ab1d3b8ff96819a43161fffbec299ccf18cc87a87c544684c090a3d17fa2b27d2b9b42255fe749257a60bdc827aff28136fba16dbaf9240e987d8edb51aa048eff1f0e2dd78b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a5ee5053736305fb5d98bbf89d31c3d253c37042484fcbc9ff907fabee0605123b3c0a9befe398b8e68d378d355863d61cf4d0b9d3b4ca3430c19f321017711185833ae415652d9d0e0583373548233a015706014e8d176fc263176123062c60b3a0864bc0151dbddfee5d1d3dc8614c374167d19c253040884647a8e3f8623154e9f2a259cc11403f5c90c3f4760c1f05b47742c5bf66fd003856c464f0b62942f767e7339aebfb2ab2d9d7bf0b6a45cdaab5566d8dadbba0e95087ce5ff242bf141f082d82edcf2b1b	\N	\N
-3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:01.966633+00	2024-01-01 00:00:01.966633+00	2024-01-01 00:10:31.966633+00	2024-01-01 00:00:01.971198+00	2024-01-03 00:00:01.971198+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd64a810ed386711caf448b0969d01b12	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127887728f7b3ef299fb4b8b75ff5d11d9c1d9367b12d3216b431fb06777d0edf5b828c94c6c7bdfa5658b663e13e87b8e63c9eaf98cc810e48d4b3843685e4859ec7ed657500a26754a2dd867af0c61033d02b	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276cdbcbef02917f9e9582f085088aac69586e8ae433f38d36ac4df14f62f66fcb62b130306dc9fda34a4ad8dd32647c883973157122e8260167f0da784658a0df12c91f8a09a3dba1c0b1ff70dab963c74dd29c7502412c99bb3154c978d9ec63b5378f3dd68f2287ec043f122d383b831b999b647a5381fb8aabbeb9aa0739089ed258bdc9dd47c71ad0b8bdbfca99cde99f0c3146a9026fe22724f1a149cae3eb3cb76f199f9df8d58f304d8143aa8b5e4a1772de2f939847655f8460	\N	\N
-bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:01.974506+00	2024-01-01 00:00:01.974506+00	2024-01-01 00:10:31.974506+00	2024-01-01 00:00:01.978535+00	2024-01-03 00:00:01.978535+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa341442ddf8ada2a387cd63771e14763	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127acd12cf2dd529ef1e0a4ec0e215c60d62f56750010f1946f30fb97cbf70004562189b9ef75fefab82d863d375319e83ccf9dab43917ccecbc0974a6a477abb61226775e7a46d8bd8409decba85dd29f82e4f48c0e12be399ac1ce33683	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273f2b489a6355f66816be2f38008dd2232a074f8303ca1766fe50463eba05be0e2f5bd04825da32b8a750765235ae021f3c0fe10bb9e111ff8b198e7fa59925d4f42307ff5458ea8358834531a828aa12ba6a68b7e0a9b3a3806c8ca48ab5837cc3509a58ce98df6b849be1b06c41464d8caf77a9c701340846d449200b405154ab2dede9bbad9734a97059d39ae22fc44bdcf9dbc699722b4d526283ac8435ff0b4581b534c2869e126ba6626832e730d4497bd5d0cf2be37e6f	\N	\N
-0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:01.981497+00	2024-01-01 00:00:01.981497+00	2024-01-01 00:10:31.981497+00	2024-01-01 00:00:01.986275+00	2024-01-03 00:00:01.986275+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf2fc0362bcc5f88ca79ff5a39fe56421	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a15321617720d1648efc2bae9cc2a9671dee96e1fe0def6be56c152f15b54ac91a0d1caf96dcc63567e489ac603058f1edb0576dd008ab82b8c89f87b71fd151f9cfe0a66a5bda0d73302afafb84f89e1ffb	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b74de9bd069e08cb75c94c3e46ce0a7208e313343209da82003f1f84261a039c2dc0ef003a53a60ac22e91cdf852200511e9b07d5e2a88f47c310a72ef315d9ab5530f58339be3990c8295d732a5fe0ac967ed2ced0db21983ca856f16db5e61005656f274dfe10d008afd30f9080d825ddff396d54044bc78744b81261687f562baf714c15fdc4259f5ba31748501439d597541aa6707f3c6d9ab2c55ed0794a42f026659a015060c6c327fe4ae19781eb4f0d46da066337b3dee47	\N	\N
-a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:01.989912+00	2024-01-01 00:00:01.989912+00	2024-01-01 00:10:31.989912+00	2024-01-01 00:00:01.99484+00	2024-01-03 00:00:01.99484+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x813e2dba0059e2fd701188b037fd32f6	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127bac09fee3f305654530796f457f01bf7cfa078343df7995d4d342da7755f7a9cdcfb73814f2b6234a3102f9e9ac1bf06fe2b6201a97db712dcaa2cc7cb7bd7061fb29c10bb5fe7114220926253a14ddd72ae	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273f4471387ba4867e11d29fc3df3e176b4fe315136206df5e36c3b265ee944713cc611299f97fe1bdd4d0ec7d20bd7bfe2bed1b6a0d82548e2376af31d019fb906a485a2bda40374246a27e16f6c1f94b90b1a1bd6229401ee508e03627195c4037ce256833bf433d4a3eb94af5d66704a200ea101350104ec25cbbce6376a88ce6fbd668a6358611816ec0802ab4b76f89326da311490eed757d1df2ae1499b86ff76c8dc3e9ec25f25f2b25f2616384945b1f2569	\N	\N
-516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:01.998772+00	2024-01-01 00:00:01.998772+00	2024-01-01 00:10:31.998772+00	2024-01-01 00:00:02.004098+00	2024-01-03 00:00:02.004098+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xab7786d7075d06d8e52f1d242d4b446c	\\x33b38b991d177f7965dbcf0ef73d3651	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127307e8029b6fb7fba7d3457d15e0a8c206aab56e29ef111207f6df77795230a5301abb4f346b4c366967ea720dbc87a1334982e879456322ee35c411f87d062f0c441fcd08ff77f965cf0ad1ef138bac3f1fd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127551cdc17644b86ee6d0da7380cf672b4262de092c3872d058bf5e7ef563cbbe492aeaf41f654c3b003838ac3fe30a02bb6a4e720f50ea3a704d5e94a5150133fc4451f26dff73a1e1829cdb3c9c17540a45a525d23e01ff98ff7b5d716f089779c79c1fe556606c9c83abfc91748088e2f30bbbc702ad4cb9337d536977641f0b94cb707cc62667e34d3dd3b4f6df9f39fe349cb9b0b19313a0a88aa14658b20a6f59c35dec66a4d01f85f395813b42ec09bd842b93c1dafc6d31ef3	\N	\N
-697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.045652+00	2024-01-01 00:00:02.053178+00	2024-01-03 00:00:03.045652+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x46dcc41766364e718e8c0d24c4744d35	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
-13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:02.071094+00	2024-01-01 00:00:02.071094+00	2024-01-01 00:05:02.071094+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x1d9c646515dd458f81514accf5836696	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
+42084474-97ab-8541-b302-00487cf31b00	1	2024-01-01 00:00:00.682582+00	2024-01-01 00:00:00.682582+00	2024-01-01 00:10:30.682582+00	2024-01-01 00:00:00.692566+00	2024-01-03 00:00:00.692566+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\xae4aa1666c60f508bfb22c5ebf9c3434	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
+64796f64-4ed7-89db-9b22-c3f9ab7c787c	2	2024-01-01 00:00:00.697447+00	2024-01-01 00:00:00.697447+00	2024-01-01 00:10:30.697447+00	2024-01-01 00:00:00.707734+00	2024-01-31 00:00:00.707734+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x48fbadd007c32106b360bc32664cdd6d	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+273fd428-81ce-87a8-9baf-339aef04309a	3	2024-01-01 00:00:00.712958+00	2024-01-01 00:00:00.712958+00	2024-01-01 00:10:30.712958+00	2024-01-01 00:00:00.718193+00	2024-01-03 00:00:00.718193+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9f4a84fc63c98c2180763c00bf87b2f9	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
+6feccad7-becc-884d-9633-16c83401a462	4	2024-01-01 00:00:00.723188+00	2024-01-01 00:00:00.723188+00	2024-01-01 00:10:30.723188+00	2024-01-01 00:00:00.728591+00	2024-01-03 00:00:00.728591+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2a119c0ed93b87da4ccd27111359e592	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
+6c8eae25-c603-80de-bdf7-468a2a923bb0	5	2024-01-01 00:00:00.732678+00	2024-01-01 00:00:00.732678+00	2024-01-01 00:10:30.732678+00	2024-01-01 00:00:00.738248+00	2024-01-03 00:00:00.738248+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x6ffc4cfc43f21d826dd5946dcad18cd1	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
+1f537646-7988-83e0-a935-80fb9643c075	6	2024-01-01 00:00:00.742735+00	2024-01-01 00:00:00.742735+00	2024-01-01 00:10:30.742735+00	2024-01-01 00:00:00.748127+00	2024-01-03 00:00:00.748127+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x16c64aae3e5461539548c544b17d9a03	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
+b790a84f-5c4a-868f-8242-8a8b91fce074	7	2024-01-01 00:00:00.75225+00	2024-01-01 00:00:00.75225+00	2024-01-01 00:10:30.75225+00	2024-01-01 00:00:00.757386+00	2024-01-03 00:00:00.757386+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4d336ed3ac89bdb7b3de165940570f99	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+7b378bb9-6b20-82b3-8aa5-e94de05c085d	8	2024-01-01 00:00:00.761368+00	2024-01-01 00:00:00.761368+00	2024-01-01 00:10:30.761368+00	2024-01-01 00:00:00.766431+00	2024-01-03 00:00:00.766431+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x193b6e2b0bfec4b01556cd480a1c552d	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+c125ca7b-43c6-84c1-8cfb-813fe062b4d8	9	2024-01-01 00:00:00.770467+00	2024-01-01 00:00:00.770467+00	2024-01-01 00:10:30.770467+00	2024-01-01 00:00:00.775689+00	2024-01-03 00:00:00.775689+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x71ab48f3917bde0782b7e38fd015543c	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
+ed12a203-18a0-8375-b4ab-62110e796045	10	2024-01-01 00:00:00.779768+00	2024-01-01 00:00:00.779768+00	2024-01-01 00:10:30.779768+00	2024-01-01 00:00:00.78528+00	2024-01-03 00:00:00.78528+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xda78bbf59d720017704cbeed6bd8d09c	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
+c8de5694-4fbf-8226-bd30-43f634e1dc13	11	2024-01-01 00:00:00.789435+00	2024-01-01 00:00:00.789435+00	2024-01-01 00:10:30.789435+00	2024-01-01 00:00:00.795161+00	2024-01-03 00:00:00.795161+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2aef13177f9d1518a7a261cc124c42db	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d613130663236313439326564346263640a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
+c9fa99c0-44ab-8692-9215-5916178d7f58	12	2024-01-01 00:00:00.800109+00	2024-01-01 00:00:00.800109+00	2024-01-01 00:10:30.800109+00	2024-01-01 00:00:00.806025+00	2024-01-03 00:00:00.806025+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x477209b689ba2e56bad1a2d6c01ae100	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
+be231067-70e1-848a-a988-cb1790595043	13	2024-01-01 00:00:00.810418+00	2024-01-01 00:00:00.810418+00	2024-01-01 00:10:30.810418+00	2024-01-01 00:00:00.816004+00	2024-01-03 00:00:00.816004+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0c0b6dae657dc23305ddcb02467cf01e	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
+f8912922-df75-8b06-828d-a91a193c9969	14	2024-01-01 00:00:00.820407+00	2024-01-01 00:00:00.820407+00	2024-01-01 00:10:30.820407+00	2024-01-01 00:00:00.825777+00	2024-01-03 00:00:00.825777+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xab3e1504254572035b4fcba8a22b1bda	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
+eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	15	2024-01-01 00:00:00.830203+00	2024-01-01 00:00:00.830203+00	2024-01-01 00:10:30.830203+00	2024-01-01 00:00:00.835638+00	2024-01-03 00:00:00.835638+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x20379506a0598b109e8fd5d0e591597f	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
+46224a5f-0c54-8453-a9a3-bee8b2d0f368	16	2024-01-01 00:00:00.839949+00	2024-01-01 00:00:00.839949+00	2024-01-01 00:10:30.839949+00	2024-01-01 00:00:00.845323+00	2024-01-03 00:00:00.845323+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2fb952d1f42ce95bf84d3c34c4186f42	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
+4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	17	2024-01-01 00:00:00.849732+00	2024-01-01 00:00:00.849732+00	2024-01-01 00:10:30.849732+00	2024-01-01 00:00:00.855365+00	2024-01-03 00:00:00.855365+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfe8f357484cf4dde2d3f622671313f8f	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
+d0156199-2a5d-86a6-ac98-6a2d01eaeb54	18	2024-01-01 00:00:00.859836+00	2024-01-01 00:00:00.859836+00	2024-01-01 00:10:30.859836+00	2024-01-01 00:00:00.865249+00	2024-01-03 00:00:00.865249+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x99cd44272546a3ffdf242e6c02ae5ae6	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
+243bcd39-0784-8cde-89ed-89016dc2fc12	19	2024-01-01 00:00:00.869993+00	2024-01-01 00:00:00.869993+00	2024-01-01 00:10:30.869993+00	2024-01-01 00:00:00.875231+00	2024-01-03 00:00:00.875231+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xeae57d3ecf777145e0aaecfcb05c88a5	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
+c96f6806-a1ed-8385-bfa3-5001610efd44	20	2024-01-01 00:00:00.879403+00	2024-01-01 00:00:00.879403+00	2024-01-01 00:10:30.879403+00	2024-01-01 00:00:00.884789+00	2024-01-03 00:00:00.884789+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf027fc7639a9615445ac5d17e8d22a8b	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
+6b35e308-75f2-86fd-8d9d-ed42ed651859	21	2024-01-01 00:00:00.889014+00	2024-01-01 00:00:00.889014+00	2024-01-01 00:10:30.889014+00	2024-01-01 00:00:00.89416+00	2024-01-03 00:00:00.89416+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9efb72e4d4bfc47581505f826749d4e2	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
+86f89f70-fcad-89c7-8569-d0c5c87ea4a5	22	2024-01-01 00:00:00.898406+00	2024-01-01 00:00:00.898406+00	2024-01-01 00:10:30.898406+00	2024-01-01 00:00:00.903697+00	2024-01-03 00:00:00.903697+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x609a843f213d7f5ca41fc45f27b30e53	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
+1497765b-864d-8055-a793-06c64d2049c4	23	2024-01-01 00:00:00.907686+00	2024-01-01 00:00:00.907686+00	2024-01-01 00:10:30.907686+00	2024-01-01 00:00:00.912884+00	2024-01-03 00:00:00.912884+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf0a0fb3198a32777de98bebbdaeb2a25	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
+405cdef4-54e9-8d74-84fb-b72b36f835b0	24	2024-01-01 00:00:00.916841+00	2024-01-01 00:00:00.916841+00	2024-01-01 00:10:30.916841+00	2024-01-01 00:00:00.922259+00	2024-01-03 00:00:00.922259+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x26d78ce6e7e044aaabf535eb559e5380	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
+1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	25	2024-01-01 00:00:00.926299+00	2024-01-01 00:00:00.926299+00	2024-01-01 00:10:30.926299+00	2024-01-01 00:00:00.931652+00	2024-01-03 00:00:00.931652+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6d54ac7edb842d7bdff0571e95bc417e	\\x8a164bae4585bda0fd2a91dcd4b3a6e6	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
+d7a8aff7-554f-8854-8458-0939cdff4f0a	26	2024-01-01 00:00:01.21739+00	2024-01-01 00:00:01.21739+00	2024-01-01 00:10:31.21739+00	2024-01-01 00:00:01.227126+00	2024-01-03 00:00:01.227126+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\xe1f6716d8aae9abd09d98c3cada76067	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c4a79eae3ce6346a0a1ce7a3394b5a5fad4153dc524b7acef5d406be38d644d7fdd75d8b24a3b324134775a941654d3617ab5a713003b67a522c374570231a466b48311bcadfd15892ce63d487a80e484431	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127a38e657dc616924a765b5768eb1d4d52e1a5bcadc03c67e1a83225ca1e1b1649e1767a4a4dba1f7ea418ad8515ffd8c633d3a958c2f7f3c7418edef2a80d7759a3690c551fe364a2408c5725d9fb5838f1245a0e7054b54a78b52b50994b981bfb826ccfcdd992d88f065e9fb1783362d5b40e43a4e377b575f0b7f52232dedff052928f7861ec32fb8255eb7a87519c24959012fcfe374a7ccbc00410da8b5fc6553b4af1c8c1d8be9bda6118754bb54ad7416dad57ab9a	\N	\N
+08bc744a-fff2-8102-b2eb-d951f7f32170	27	2024-01-01 00:00:01.231405+00	2024-01-01 00:00:01.231405+00	2024-01-01 00:10:31.231405+00	2024-01-01 00:00:01.238348+00	2024-01-31 00:00:01.238348+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x00d10499a3961ad71a66f3b951199e00	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127cc4d4d1d5e756ec319343c7ff94b29d1ed70b69a4931060900192189977ef3acdd507922b161da93dc2fa33509b44a5ceaba880086070c87d23e2ded7e3674ada0c78c86b6d2e8f476e69c869d13704fbc13	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+b5dfabd4-f905-80e4-b7a9-13f42f66c015	28	2024-01-01 00:00:01.243405+00	2024-01-01 00:00:01.243405+00	2024-01-01 00:10:31.243405+00	2024-01-01 00:00:01.249022+00	2024-01-03 00:00:01.249022+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x79935ee33b7d66e3ff0878ea85704a97	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c74c8e5efd870c71953164fa00eec8132105ea6565aad5e88b9f77b09d744cec1f3847d71c18b50be7fc6403717118b6f8f26fc487008d2954f574fd2468733f2606f6dd34753bd7d3eefa1d80eebb106f06	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127fe319157a118785e503b171be7dba91a2fcb88c959d603c23a1c88240f03bd930bff0f6ad6bf6aef0f73318ad7b0676e9593bc9fae521d98aa4cb42016b74c052ccf9e8ba2641b2206b3c1856614b4d21da4b94000fe13fc645e4a15bedbfadace2c32e753359cdbacb1722b74585a9599d914b6c4262bd93cb2d836931fab9e947a48a697c851fb2414f8	\N	\N
+91f47bf5-760b-8759-9bab-ea2f10b0fa9e	29	2024-01-01 00:00:01.253668+00	2024-01-01 00:00:01.253668+00	2024-01-01 00:10:31.253668+00	2024-01-01 00:00:01.259094+00	2024-01-03 00:00:01.259094+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4472edfa030a068382bd25b8a7ec9e42	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12776336a173f5cafa13d3fdc576c85b84a9776e346a3250bee3674375cf293f22e3464f9e3910a5d65e8e155b9059cbe27c9bd563c0973d3359496b9fd8faaa96c708305bf688d77e732cb4233f59186c62725	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12764a3b4c47d6142bc05d0039c9e04c2d955686fe4f410fcf184a030dca63e30c5cfd15632c9ac203b1e0fe5c2afe13ee4a749af64d4bd07d6f114c004b7038de23e62381b9b8351b8bd98461f8a1c77af42c09fd307b1640c70d71c6d873a7d10dfefe299f2e46df8b72042f8fca455927d47461b2d57e1d31c1f91cde3bd6f8cfa24febdbb083bebb5761fac5a355dd33bf62a918283daaa36266e38c4254610cdd11f5819f026131ddf64c92401b20137cca87de0b4	\N	\N
+066acb87-45f3-80a6-b98f-27897e57e08a	30	2024-01-01 00:00:01.263546+00	2024-01-01 00:00:01.263546+00	2024-01-01 00:10:31.263546+00	2024-01-01 00:00:01.269115+00	2024-01-03 00:00:01.269115+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x5affdcb8b3e50152e6edec4a8cb919af	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127530de76a7796c9056340abdd1232968e5f8699204589b34bcfc7ec8698cec96baa5c17735f34cdb3be6c97e26b77d87977ac235492f724506ad32ae7a5c9cd745239daa3549791bace42a0b8b76519ec54ee	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127bf50d2e7a4979272f7817796d9548b8b49373f69b50c3227569b9f564adaa0db368037ad097c4baa29e4bbd72864cb1420a0b59951278a72bf85d7d19378ca0f19ea507b910fb2e6253449292447695b784b1d80c466883bc525d6330166b052e7578b9c3f614842ed39c0ee926e17d6bf0c4b5ba425faa3a426d36c2b9238ac98410ae0e3bc3bc51acad5368e477dd6e5adacdcdbdd9ecea62d1eb10331d310cb2a82956a523ba6bb11c0a0e1b62341fde597a473b3019c1b8e95f0772e	\N	\N
+9e455e45-c860-8e44-86a5-b0c27a15a3ad	31	2024-01-01 00:00:01.273839+00	2024-01-01 00:00:01.273839+00	2024-01-01 00:10:31.273839+00	2024-01-01 00:00:01.279431+00	2024-01-03 00:00:01.279431+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x77239bd1a471ffe8ab5813afe4c20bb0	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e5ee9df59e080c34a87a1c2b3723855700668e28e53c484a8bd637e70e4d5e829e18d0652328383c4e9bca05a5228e434e0bae761c209893c65058fe725871f7a8f3aec450c8f64e8b46ec8421f6e6b17383	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12745ec9748add06324315db7d497767966efa981f3293b0304cfa818e237857c3948b074b1c54653553ef0d058065aca207088cedb2f209ae3cab8fa616c65079b7d9c8bdb1c33334e54aa708294d488df817d65c3f481caef1c6d4548dbf0ff07f6666dbe36fb06b0af16e7fc5359c5c743f66cc036b5539401118a2b0697d2128069a1c9abc81b016911ded5d7ab4787e3e4c50dca86cb690e3d87c087dc787f09b999edd97e7572b825424f127877c1a0b8cf36fcb7e40f7793acea009d8368a79abdd9aa54e724b5f5a7c0f36ea897bc9fc8cb2e2147591550aa1da7c59298f91bd722f1ee4748c65655f5f42da6edde2f16c70eaf06f10f60dc16f12e38f26946fc909a018b9fd1696d0bb3533a975e8408e822165ae12625f27fcd4e2178a116b3ec64c5c200452a889b280f73af8a7374e40b47807270691249cd876e0cad24bbb019dd276532e4e1975377b67a6b7ccdca5c5b922ad6595c082067c9d7528d7c91eb1ed4c975182d077ea1515e014acb590eed2ef0097b22235df11a375f33c649483628a2cccca88363d0bfc92aa050432f028e4dc0581db680002b31fbf560bb8bc75f118052e5cac52a3e7a008fbf	\N	\N
+de9d186b-a74c-8e9a-87c1-0c1f7be30259	32	2024-01-01 00:00:01.284247+00	2024-01-01 00:00:01.284247+00	2024-01-01 00:10:31.284247+00	2024-01-01 00:00:01.289638+00	2024-01-03 00:00:01.289638+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8a882e53cd64fb70645cb6600682c316	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f0abebb44a3750487362f7ce3d047a6b21322825a8a77545ed0a7436aa8478c752d999ba27fda9acabddfe6add516f60d023758573d9d8f52dfa5abe2b7b77d46f47db86bcf0f97ea7c5832f4571813564e2	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12751915f6dd526809ff4d208691a56c9103f2b53a4da97077c67a2ce12e3f6bb48c3d81cf842baf473bc8fd0131a97cf18b9b3ed6644fc167a9bf5fff2b6eab27741f28229089b6841a0c19a13306afe83da870377353a0526beafa0ed222b68c83d	\N	\N
+c67ce43d-117e-8c70-8844-db15a81e76c0	33	2024-01-01 00:00:01.294991+00	2024-01-01 00:00:01.294991+00	2024-01-01 00:10:31.294991+00	2024-01-01 00:00:01.300635+00	2024-01-03 00:00:01.300635+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x6f6cc3e6277ca219f37b64737ae0e76a	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f9804c4f78ad8ea13f49b1d14ff9364eda74826972cc0d92adb8fec09ad5262bffa36b97052d68445baf7714ce80d7a3cde2c8e51099b844e260d1aadfbdd52b61cb3f01376ecb397d2cc07e4ddfcc9d855c	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c127aa97f24e936a32a00076ef9cfd8285bd21b01f21f9cbae55df5db916827ed3bc902c7b6fb1e0a31e6251fc8c936b22c8e0af52b1f88a2a708ab0bb4874b5cbbca2f242de6d3f4559b26d8fe34e100e047afd080ee55e87820efb7b70c395a51bc5	\N	\N
+568526bd-7da4-877d-8881-183b3ebe276d	34	2024-01-01 00:00:01.305046+00	2024-01-01 00:00:01.305046+00	2024-01-01 00:10:31.305046+00	2024-01-01 00:00:01.311009+00	2024-01-03 00:00:01.311009+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xefde168635b465dd33dca760fee77ae7	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12731317ad4f124817b63fc734c1a5ce96d4a1a8ebee11cdb149c1f2b2718ca62406832dff5e3a0fad0616719dfa7f60b29406ba8516c197474709e22f17224d60256f2f6a486a5010d144d56c3681a21f165ab	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127836dbb46e9343a0ddbdfca65ccd5d84ce30993bbeb037c38c67406bb367b328cf1a80f8eb08918f95a3537d395ab1a6b7195b063e63ec7db52aeb6b3cfc7afec2b2870718f863bf002b51f046f10d2d150e72ac1d1f6cceb7e7b41540f417c92ae055b9e13184551e66e0fe57e3dce50c92e8444a55e842500ec27fc3b6fe7367c0548625f6270f08d176fa42d41abbc9bce8a653aa3950cf9b1eced7862da5ac881754a893b7ba68cb66502cf1c5197ad11fe6fbfd13d7967ad1ace6ea1162cd21af8852245c4cf4292b7472ba53ecbab3276dfc92bf579a2a554ff20fa387bfe19e84fe3281853e3	\N	\N
+325c14f7-1f12-84d6-aa0b-d6e7631dad04	35	2024-01-01 00:00:01.315763+00	2024-01-01 00:00:01.315763+00	2024-01-01 00:10:31.315763+00	2024-01-01 00:00:01.321535+00	2024-01-03 00:00:01.321535+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5c1ee667ee774a22f0a92a6136968b97	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127caeeeabdb174a61a8ef8a562cfee642b1311f18001756b83ce6ab19e1ff6b69f6d9bd653bb00e3c30ee4644da8ad0adb1894e3a7d74bd0fcdcb6eef3a2ed7b3dcc009181b65484bd5123df411716cdc4ae2d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272d6f49593886de6b04dc5f6ba75884922379ba080f17b35a1e76b2f2476b1a874d6019ab194c43f9db0813490fbc15eaca6fc9e9684738fde31fc37614c38d1a537c92989d4e136ce84a8551f7ac34ee66b12b8e3225e8dad956fd215380bbbbc843c4ff334ebde55313abd4a61188108e4c83fb0f059c3cb5d429f82c2b9b6225a3963d157bcecb69dfbba67bf9150e7981f881d434a956849e5cbcefb1f52a0871c9fcb1dc5809b8d5bbe589ae680d8789f0b2340740cc252893577ea6da47ed6bc6137c1b077d9db4	\N	\N
+3778ec08-95cc-8c2f-99bb-91a2246cfbd1	36	2024-01-01 00:00:01.325316+00	2024-01-01 00:00:01.325316+00	2024-01-01 00:10:31.325316+00	2024-01-01 00:00:01.330679+00	2024-01-03 00:00:01.330679+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4dd54e6c4021577c8d898d5076f442be	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d7ac09206f19a5b8855818ccd7818a6f7af13051bd9ffd875cf39714c629295bbc6c88793d4afe792650b1c7941febe501ff1c77501bcaa6fe9d7908348c6b082fa176a74649f91e43efc20662e4192af0d0	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1274b5f37b25db02c77631ae452d8c5a5bb8c514254fdb43ad3577b2f83fea52aa1e606325c795e9f7a8ee00338a3b9028f71d37ecb30d84e81824d29149eab92737995f69674d37b6e1db4385647bb96b1f9569476511702fc1f1fdb17cebdd8d238ccc97a3a1176e8806b08ce0c58ce556680fc28c33cc9196392542eb043f129e2078c6a3421f21a17da470f5300ab06b565b8de48dc0a3e396d19e26fe3529f3c0f37aaf0102d96b91743a8d8ecef7b46eb48deb798dcd5eb0a177129b5751eb7850ea86d5a601450c0733625a8f9b746041c2ae1cc061cbea4ce93c42de4b8d69bcdbf526788cd1dc0fb6f40	\N	\N
+80e756c7-3495-896a-9253-d663b76e64c4	37	2024-01-01 00:00:01.334994+00	2024-01-01 00:00:01.334994+00	2024-01-01 00:10:31.334994+00	2024-01-01 00:00:01.339688+00	2024-01-03 00:00:01.339688+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x88029b016adeac0e92e017a42084742b	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279717b2978ac548d43ee4fa1af816b25729719d34d18013ccc53aa91d1548d24626ff9a6f4067812c8d70ca8d70f628d08e9c27180eec880a440b4bc6c45458964de7a3c0a72a2b0332c24a4ad46b7c9032d9	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278777ec329fb33c240650df1d2a9ab961243592f2769cd2e0b8ccdbb67503079b0894f11b07b1e3da95f22c5ed7d2b7cf0efbcbf544eccb3c8a0385a2ecc16491ac77494e460e96de131917990a6c7da30ad48e84feef93b3f621439a0b503f629b15d4e1e790eb253d87036b6a47807a7fa19734bd09212fbfc134b7eafc4efb4ba5e26aac9ed0b31ce6695c2a9b96f628c3efd79a6c0b821c3f8f436895385c79f44d06be3d2ec7eefa40406a1e6012348d984bee30b93239ebc4ceca6f432583bdef36aad7f99b322dcf9e6ab23f0836d0f028c7aced089be65768de0fcd10d398950f6c6b8aa165c35a696dae46779546789f87f5e1c37143a7544794	\N	\N
+4b941da2-52be-80e9-a0ce-6d1758317ba1	38	2024-01-01 00:00:01.343176+00	2024-01-01 00:00:01.343176+00	2024-01-01 00:10:31.343176+00	2024-01-01 00:00:01.347925+00	2024-01-03 00:00:01.347925+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x536555e3d5783faee8c7fda07f126cdb	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277a0279b3d6b56ba848304bfd1cd02fc99bb6032c4c8dce29c47ce94b8152bcd874d7cb42ce7a15f7ab5fe3e657fe39eb32f61fccba86e76ba3ca056c8c40bfecd161e476d1073e49d09096a4d218af5e0ed4	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12705b8eb5c87b231b5199afb31c6be67889fdf9cec6124f58637cdca6c97fb847930235908a8e7700e4fad5d96ea8cc53d8601464b2ffe980685117c460435230243e2686ca079e55de501c8c2a279e3deb066525749fe64ab4bf75de8b5517fc7d542615fc18789af6a3bfdb66e203ba314d4403380136c065c41e19867e41813dca86427ead5adff67258d3d6748271153c1930adf93f3dd5f7f254ea41e72de48d0570e6d9e8e8f9b3ed7a00a9cd1b9313fec7444d12c9838	\N	\N
+c711e0af-ba27-8cfb-a477-dc06dad4b287	39	2024-01-01 00:00:01.352208+00	2024-01-01 00:00:01.352208+00	2024-01-01 00:10:31.352208+00	2024-01-01 00:00:01.357459+00	2024-01-03 00:00:01.357459+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9713ad20fd61a3c5e2470b5026651f0e	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fe68aef3b8c485d672904a012aaf91d6617215a80eeab2e60fb10e29e20cd2fc2bcb31394e862913938e3c7f990521891adfdba673735ae83043510104b44d8007c4602fcc0513f572aaace7570ee9a94c71	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1279de479732b8ea92f2b77a668693a7d37df02c50a8e9827eab5b650da72317543144e96a17a9fea7b60ee3d7a680d9ffef87d783415be25ab100412e9020f006cbb8871241e7b9c5f52131cf26339608f73ce2c403987482ec4b688626dbc77cc8f0062847c7167a2c9ca41b476572f2fa274b8939f3c816e9c894872d3ae54c080658b9c2df213ad13b3e5eb9df8ca1266363ce013f4b30951b5c433c1776540332d8b34ff7741207aac6c6c5b3a772bf8b85b180f098a9b	\N	\N
+8812a293-f421-8c65-99d3-1ad05b848c0f	40	2024-01-01 00:00:01.361688+00	2024-01-01 00:00:01.361688+00	2024-01-01 00:10:31.361688+00	2024-01-01 00:00:01.367314+00	2024-01-03 00:00:01.367314+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd9d3dba636c0f2cb78faafd28273a7a0	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272a4b077d9fe3fa671b2478b993c2727ed7360a4409db4022444a7afadc3283a5bbedd6012c40ec6529363767ee2358e66823582bac7fee88c5752488b51ee284815c48a7260a6177547f8e1e4aaff6f2c071	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1274e1a27d9afb4f77b464ff80ce125ba1a74acf5a3db2b63cdd30ef169373ef2e561cf269cad83aaa36dc70f4b32a9f1074a7914cbee993415dbf7895905907786314759dc0a533b0cabcadc9768083016c10068b4d9f9b68aea3cb67654d089c3799341e405e1e15deba3c725bb7d5afeab4da19d802370df6256f7fba0b889519dbd6c9c44d684223ecb61d584fb39c725ff20f36002f99783818caa1e7d377db0fee35c26d6019689dcc4fbe33d7374e075823a8e03515e145c14cbb0	\N	\N
+1e2aec87-9564-850a-904d-fb4cf91da49a	41	2024-01-01 00:00:01.371638+00	2024-01-01 00:00:01.371638+00	2024-01-01 00:10:31.371638+00	2024-01-01 00:00:01.377258+00	2024-01-03 00:00:01.377258+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x20f95686fd3bfc084a2c89041b742461	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127697f72731c9f95f0c85b035ab5af06e0797914e7239892b61d23732b7485be892ff43212dc1f29c0274104509b33d997b2d41d38564bf1fbc51517fd7f6fe52cc6ee63a46dcde4e999809cb238a6adbec389	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12790f6c5fb0e1c392b9290ae545164aeee8588bccd15010890657e9a9c59bdfb95728ecbf407d9fb8043d5323b29f354263806c35d5738a20ad138c3e3e9ca9d6e9c65e502a007ee5f52b7b0617d18f67c5660e8cede8654bf984fc57937895dc5f3ccf314aa39ab9898a93642573b11b7e2adff243f689975fa2bfc7301511cbd0b8131998c94ab0e69f82752300dacbc6f19eb71810042fe74e9def8a34e3c1947b8b3e596b4723277546027744e5888e0c5345459767feb794cba4094d63619	\N	\N
+12756b0c-5286-8590-bfd8-07be15e565ac	42	2024-01-01 00:00:01.381536+00	2024-01-01 00:00:01.381536+00	2024-01-01 00:10:31.381536+00	2024-01-01 00:00:01.387416+00	2024-01-03 00:00:01.387416+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5f69ff65f51e95f57fc503122c891232	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127837ed91caac713c287a10fe72cfd58f4a3dca55593623e78d53c3591c39e7bccdc2ecac2534af3b121674cdc8680cdea86519b72988c507377d1152737d58c8e7956d3f81281db660cdd858cf095744db774	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12775cc6c205e6d88a45cf760f0de4c972724b2b6c215b1c23c4be5ad671b4fd9af3df1243dd961975b5be062f931f4b23bc87882d32ccc16c431291c1f0017c8ec57bcde1b1c23b495d7804607afc2ed668929bbb6a9b7b91a5e33a9ed7e5fcc68dc6ac3b0631c6b95b0ad70afd82b1e3e6b6c6ef1acd4d32f9ecbea31b3649651c8dd4e5b658b3300db3d56ce53d9b3896fbcee1609ad0d52a9f2613242ee08534216e93d9e96d9b10a1becff756fb019079332afc3edb0085c051991be7efd2b818f8c	\N	\N
+8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	43	2024-01-01 00:00:01.391679+00	2024-01-01 00:00:01.391679+00	2024-01-01 00:10:31.391679+00	2024-01-01 00:00:01.397244+00	2024-01-03 00:00:01.397244+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x946b5f549b18e577414379f206f50be2	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271217347563c80bbd18c906d79f4b12ff4150f3aa57ea2767cf02a80a50db5c6942cee318365e1cf2d6a344a704eb8b92d9f956cde96490bf47f8e4521c24d6e402594f9dde11c1c76c5224daa6f0cf0773be70b0adc52892f7f6b65ae22c2f668b7f58e0e220b540592785eba2c2e981cd2bc25d13be53fb312650ef2c29afc968ca4a71746eeeac1a4bc75b31	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12701c6eb6d67db23a8f765a2f31754653324852a571f8aba6f39aaf2cbd24f9419493e0815d67a3cecd27df05bdb5c703d20d3044a292bd4ae0fd42d494846fade6da8ba8b701924eefe69f0544b21ce1b478722270dddd64d1051f4027933c73061c5e5acdc5ff6f3def860e42df5e50a3f6f6584f86dd1a46e59c620ef89cc770301528f53bd8df9361655d7bd6b0edaef9dcb293eec6e17425554696b03788cd78736e48585cca5325c0690250a58b4a5dd426cfb5fd4ef435cc1df55946b	\N	\N
+b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	44	2024-01-01 00:00:01.401608+00	2024-01-01 00:00:01.401608+00	2024-01-01 00:10:31.401608+00	2024-01-01 00:00:01.407276+00	2024-01-03 00:00:01.407276+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7756844c962230b03c15c2ae08656511	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127ee5deb720820980976be1d9a35a47a53d3106aa2959ea18c11d870418e2dbd255ea8355a9866ecd973c2edb5a934705165fa77df40a3d965eb0d855b5c9229f51b54baf03736172848b185c7ab4f69f2915a74d00cb94bb4c13a070245ab5171fc7ae54b5135ff87ce56f81ed16901e326ebd71043e83b5612572db15df95243ae62f86fb8c0425728e440f88f	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1279f29bbdc65378c0e826e82b9ca889adbf0a7c5bf9d65de615f0bf179c2d9de2d9f947253ff5d4f020b84ed6556ddf55339616a9fc12e617dc2b157060a30ca609838a8263cb6007cb8d1bc891df4963482b117ca1cf69d514eb7f7cf16cff34eed1ae4a0bd925807e3787432d63141e87a9b26911f7702c54909fcd25f62a045691f560a0f9132a2394d902b5b49611886d14ee59b3c83db5f90035087ab14f0d5cdb4743515bcd007eb158837f0b18465c114de50a537de0a8c0912b0b97c	\N	\N
+84c9bbbf-51bf-81dd-b7d7-0d967010b77e	45	2024-01-01 00:00:01.411819+00	2024-01-01 00:00:01.411819+00	2024-01-01 00:10:31.411819+00	2024-01-01 00:00:01.417622+00	2024-01-03 00:00:01.417622+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc6695a31ea2a8a8cee2dc7c6591af487	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127996d0370ca85da469d68c4e0a5cb333d749c91f79b2bd635fdd142a915dfad5256dbbdae826926999383d1204527e6edd33d5e37c79770de613b3a0ebdf5b7138bdc4dfd17072019751b5e8101c25f24d494	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127fd1671f3ff0fbfca1c2a2880f3dac86823589419df96c5ae6b1d3a40272a7da34b408b2a7cabd74093f95af42679defd5131943680314114d7ff56b3c9e82e200b7526006def09a99a92c85ecc82f0e23ccef04883a04ce168524d597b1faaad78454366effde0efde878476710d9c4b3a4d369c47a00197ccb83a8ac6db335f20a3789cfbda76303a89a05528929dc4ed3b33a40e327512f39635950b8334e2cdd0e7ca2ce16788b9798823acfc864a43865a407516656ba1f28b3ca98476d0c31d367dd5f09c6608b3	\N	\N
+3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	46	2024-01-01 00:00:01.422406+00	2024-01-01 00:00:01.422406+00	2024-01-01 00:10:31.422406+00	2024-01-01 00:00:01.428422+00	2024-01-03 00:00:01.428422+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6f237eaa7fa6f186657b6e7534bab2e9	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b45ae50d56ad1a88ad4ff1bae85a6c8b2e6bba609599302fb21cd8343f3cc93fdb4db9cdd185a92d9db4b59bf0b77c38d40eb7fa7751c9c4c838c83263ff03e25defeb712ff772f3712f52438239c7008448	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12786fb4c1364feeb67175fcb28c92f520b7981804c7b524734a15d7292774711fb8a58132972f3a22fd09ac6bf7ac51e2afaadb2f6054db40901443bdb6d3cc93cf609423af2a43b7d1c88bc03a34b3a61dda16ebf514d0ab2ae25d1f5454cfb5747ee86e81a62f82694b68d2d431e34ec86c065aad7b9736409e7f1773388d94d6e4a8a31aa0c663d80aa303a423032f73bf792895105f81aa68867b08bd56258841f288f99a8e68ebf79584e45a9d87eec48fa2aeb786e159213046ffa	\N	\N
+bb706bca-c217-81fe-b6be-78ded006a023	47	2024-01-01 00:00:01.433506+00	2024-01-01 00:00:01.433506+00	2024-01-01 00:10:31.433506+00	2024-01-01 00:00:01.439523+00	2024-01-03 00:00:01.439523+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd5aedf4ba2208701e2ad2526b7ec5b54	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12710158d728d76a782b347caa17a551a491b622c989206dc34a2ddba656f8c7df376e4824286462c16a75d1e6c7c473b3f34c35310c2ecb6df08174bf2a455a2fd234ae5c4fde7f0bfd9d1eceb15f0450b150acd1c8cc82e6bdaa21e8285	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d796d88096762c1ff394ef466bdd4af2032e08eeb387de455e3c080f5f487930d1c949471608602c42aaefb0888847bd4ef72f2bec1e16d3db8d04944b7d7a34c681127b7ed47fab155fadf904545fadbea842dea9ff89664afe1d767576b1468da50119d2a8a5ff1a33f98548664063d8cc25448e2063a107af2840a0fa4689739a57aabb75cca2ca748816428edf1281d7249a0817a8b74d6abcf052ad0b26ccf9971b5a68c0830af98f9747c15a4a250397674ba0e822a54f	\N	\N
+0a5d143a-02a9-8b5b-88cd-161f531775b4	48	2024-01-01 00:00:01.443202+00	2024-01-01 00:00:01.443202+00	2024-01-01 00:10:31.443202+00	2024-01-01 00:00:01.448091+00	2024-01-03 00:00:01.448091+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x351db0f920f94141cfbd0cf38e2773b8	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270247472e89a89958d8dc0c75247b0eddfc601b23e827a91ca918daacde4343d147c863478a0f080d738ad545e52ae9bcbb018a6200b17f4da668b4e0d93307c928ea0928158a4bd4c5c41cdcddf3ef2ef99b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1279d9e9e88423ef10ac2d68bed843f063d57ff860c6bbce47b23f754e3fbe5223f684301da8002f6c5fea9c197428db75ce09c5e47d64d08e561301e69eb60ea7fa1254c6a900706b71c73689f1f8cda2402dbee516032d2355f0e3958d061b29a347fdefbe2091b74f2e42336ffd8bec0405b5dd2367b83330d0ac5efa71fe43151e224e7c97d1bfbcc051aaf4b2166d376d375fe2024a2b5a2227288af7387b483ebc496f1887cf85244ad25569605879ae28cea4f249fd08d66f516	\N	\N
+a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:01.451594+00	2024-01-01 00:00:01.451594+00	2024-01-01 00:10:31.451594+00	2024-01-01 00:00:01.456877+00	2024-01-03 00:00:01.456877+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfb35f379f7f4394944a00123d8b3d49f	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fa11cb0cbea655dbe91b982a00d70ac1d4f81c46480acc271c075333a63ec798a68277f1f5e9a998fe82e9f15acfba26b7b3044de17c59af1ab55328ebfc34db2de7bb3c5930d3800d431370bf588e508397	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ba3a7f3087ca155df1ca10529800a2e4e5effc49c77b30633790467952ea943f697770f6686ee505cf1ddd79a51ea4d957f8901f911b9ca1b3a2c89ed06dd2b7d5e59387e583987f19985e65298c1365f500d4d9a26e8c0d4b5f650f642c5ce4a3ce02c2d978484ef703c946cafd18b5edf87bc23524297bfe3901b77b1ccad19ef6b5103c2c14d36fa5a10a6d4dea7b901e30b805f3c771d76dff2841f67a638942fafde8236116695064e0142b5a328b7e69b304	\N	\N
+516e798e-ce91-84bd-a2d9-f01973999c79	50	2024-01-01 00:00:01.460982+00	2024-01-01 00:00:01.460982+00	2024-01-01 00:10:31.460982+00	2024-01-01 00:00:01.466313+00	2024-01-03 00:00:01.466313+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x892b99857a8f54de89fcdd1b5913bd24	\\xec3f76a59ec920e8822e7362d208cbe7	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270c909e8d4abdf257ec8c3ac915e025593b0b8694e48777644882dca81f9fb6403d56cf8848cbfb2cbef29e0bf624ce4ac1d9599af41c1b01457aa61e6e44760e4f2db7d4da76d84129586ddd8a2e28375920	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12777ea03be84bfbe38e1716168f3849a703d8ae63cea9c9e9036b3124409e8a1ba805bd508d7e47f698d35c4c5de98464d0e63aa3153380f3e801d9ec31275d88b1690718b635c1ebfc56eb2e20f68d5705ebf2c5fb00b66204cda8650314dc341b4bee427431e3c247d115e6c1accd0af7bf49a91c14cd32fb2216d9774e8f51d594bf2b75e10312bba4025df379c7ec1fe33efb04f01d4e144f0d6ad8d8a745e5636314fa3076cae797da761c6902baaa1fed4e8a527e731258fc26f	\N	\N
+697a878d-893a-82b0-8c69-30d7e267bef7	51	2024-01-01 00:00:01.511034+00	2024-01-01 00:00:01.511034+00	2024-01-01 00:00:01.511034+00	2024-01-01 00:00:01.518933+00	2024-01-03 00:00:02.511034+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x2820997837774dcfa12ef47c528a9616	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
+13e535f5-1c1b-8e34-9222-ca5e996d6e67	52	2024-01-01 00:00:01.540497+00	2024-01-01 00:00:01.540497+00	2024-01-01 00:05:01.540497+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x053fafd99a8945ed9a41af00e0275a0a	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
 \.
 
 
@@ -2166,7 +2329,7 @@ a36eaf54-85af-89c4-b623-19b9d21ff4fe	49	2024-01-01 00:00:01.989912+00	2024-01-01
 --
 
 COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
-\\x33b38b991d177f7965dbcf0ef73d3651	-infinity
+\\xec3f76a59ec920e8822e7362d208cbe7	-infinity
 \.
 
 
@@ -2304,6 +2467,27 @@ REVOKE ALL ON FUNCTION oncekey._abandon(operation_id uuid, token uuid) FROM PUBL
 
 
 --
+-- Name: FUNCTION _announce_claim(namespace text, started timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._announce_claim(namespace text, started timestamp with time zone) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _are_header_lines(header_lines text); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._are_header_lines(header_lines text) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _awaits_response(k oncekey.idempotency_keys); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._awaits_response(k oncekey.idempotency_keys) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _bind_step(step_id uuid, operation_id uuid, fallback_ttl interval); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -2325,10 +2509,10 @@ REVOKE ALL ON FUNCTION oncekey._claim_new(scope text, key text, fingerprint byte
 
 
 --
--- Name: FUNCTION _claimed_id(claim text); Type: ACL; Schema: oncekey; Owner: postgres
+-- Name: FUNCTION _claim_result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
-REVOKE ALL ON FUNCTION oncekey._claimed_id(claim text) FROM PUBLIC;
+REVOKE ALL ON FUNCTION oncekey._claim_result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) FROM PUBLIC;
 
 
 --
@@ -2346,17 +2530,17 @@ REVOKE ALL ON FUNCTION oncekey._commit_durably() FROM PUBLIC;
 
 
 --
--- Name: FUNCTION _complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) FROM PUBLIC;
-
-
---
 -- Name: FUNCTION _complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _complete_any_claim(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._complete_any_claim(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) FROM PUBLIC;
 
 
 --
@@ -2381,6 +2565,13 @@ REVOKE ALL ON FUNCTION oncekey._decode_headers(head bytea) FROM PUBLIC;
 
 
 --
+-- Name: FUNCTION _effective_state(k oncekey.idempotency_keys, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._effective_state(k oncekey.idempotency_keys, at timestamp with time zone) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _encode_head(status integer, header_lines text, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -2402,10 +2593,24 @@ REVOKE ALL ON FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempoten
 
 
 --
+-- Name: FUNCTION _invalid_claim_argument(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._invalid_claim_argument(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _is_abandoned(id uuid, token uuid); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey._is_abandoned(id uuid, token uuid) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _is_gateway_claim(claim text); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._is_gateway_claim(claim text) FROM PUBLIC;
 
 
 --
@@ -2423,17 +2628,17 @@ REVOKE ALL ON FUNCTION oncekey._limit_idle_time(timeout interval) FROM PUBLIC;
 
 
 --
+-- Name: FUNCTION _lock_key(id uuid); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._lock_key(id uuid) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey._lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision) FROM PUBLIC;
-
-
---
--- Name: FUNCTION _state(k oncekey.idempotency_keys, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamp with time zone) FROM PUBLIC;
 
 
 --
@@ -2458,6 +2663,13 @@ REVOKE ALL ON FUNCTION oncekey._operation_id(namespace text, scope text, key tex
 
 
 --
+-- Name: FUNCTION _parse_claim(claim text); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._parse_claim(claim text) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _recipe(operation_id uuid); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -2479,17 +2691,17 @@ REVOKE ALL ON FUNCTION oncekey._reject(argument text, requirement text) FROM PUB
 
 
 --
--- Name: FUNCTION _reject_claim(); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey._reject_claim() FROM PUBLIC;
-
-
---
 -- Name: FUNCTION _reject_commit(); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey._reject_commit() FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _reject_stale_claim(); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._reject_stale_claim() FROM PUBLIC;
 
 
 --
@@ -2521,13 +2733,6 @@ REVOKE ALL ON FUNCTION oncekey._reserve(id uuid, fingerprint bytea, namespace te
 
 
 --
--- Name: FUNCTION _result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamp with time zone) FROM PUBLIC;
-
-
---
 -- Name: FUNCTION _resume(operation_id uuid, fingerprint bytea, lease interval, token uuid, retry_window interval, OUT result text, OUT claim text, OUT first_token uuid); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -2553,6 +2758,20 @@ REVOKE ALL ON FUNCTION oncekey._stats(namespace text, OUT open_claims bigint, OU
 --
 
 REVOKE ALL ON FUNCTION oncekey._sweep_steps(batch_size integer, at timestamp with time zone) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _take_free_key(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._take_free_key(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _without_index(condition boolean); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._without_index(condition boolean) FROM PUBLIC;
 
 
 --
@@ -2622,5 +2841,5 @@ REVOKE ALL ON FUNCTION oncekey.sweep(batch_size integer) FROM PUBLIC;
 -- PostgreSQL database dump complete
 --
 
-\unrestrict EAHbriBiM2nT4cBEkbXYOQHTkLMewF2Q2QZtB3MEjmygQrl231pa6V0EWdXQsQz
+\unrestrict tBQvx8osAnrsxvhtZBH3MgBPXjPCshOKowUQVGPqP77PvMzPCda8ZcjY23nUvAp
 

@@ -96,6 +96,20 @@ async fn temporary_type_does_not_run_as_the_owner() {
     }
 }
 
+/// The documented grant includes the helpers, which trust their arguments. With its owner's privileges, a helper would
+/// let an application write any record. So add a function to this list only if it checks its arguments.
+#[tokio::test]
+async fn only_the_listed_functions_run_as_the_owner() {
+    const DEFINERS: &str = "
+        _abandon _bind_step _claim_new _complete_any_attempt _complete_raw _lookup _oldest_supported_version _recipe
+        _replace_value _report_unknown _require_outcome _resume _schema_version _stats
+        claim complete complete_text confirm finish list_unknown release resolve sweep";
+    let shop = Shop::open(Target::Postgres15).await;
+    let owner = shop.connect().await;
+    let found = select_all(&owner, "proname::text ORDER BY proname", &format!("{FUNCTIONS} AND prosecdef")).await;
+    assert_eq!(found, DEFINERS.split_whitespace().collect::<Vec<_>>());
+}
+
 /// `_reserve` and `_record` do not validate their arguments, so they must never have their owner's rights on the table.
 #[tokio::test]
 async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path() {

@@ -65,6 +65,7 @@ async fn role_needs_only_the_documented_grant() {
         for statement in [
             "SELECT FROM oncekey.idempotency_keys",
             "SELECT oncekey._insert_claim(gen_random_uuid(), NULL, '', '', '', '', '', '1 hour', '', '', '', NULL, NULL, NULL, NULL)",
+            "SELECT oncekey._take_free_key(gen_random_uuid(), NULL, '', '', '', '', '', '1 hour', '', '', '', NULL, NULL, NULL, NULL)",
             "SELECT oncekey._sweep_steps(1, now())",
         ] {
             db.assert_error(&format!("SET LOCAL ROLE {role}; {statement}"), DENIED).await;
