@@ -52,11 +52,10 @@ pub(crate) fn build() -> Result {
     place_extension()
 }
 
-/// Prepares plain `pytest`: it links the environment to `python/.venv`, where editors look for it, and the program that
-/// starts the servers to where `conftest.py` looks for it.
+/// Prepares plain `pytest`: it links the environment to `python/.venv`, where editors look for it.
 pub(crate) fn set_up() -> Result {
     build()?;
-    tools::link(&built_file("with-servers")?, &root().join("target/test-tools/with-servers"))?;
+    link_server_starter()?;
     let environment = directory().join(".venv");
     if environment.is_dir() && !environment.is_symlink() {
         return Err("python/.venv is another environment; move it away, and run the command again".into());
@@ -64,6 +63,11 @@ pub(crate) fn set_up() -> Result {
     tools::link(&tools::install_python_apps()?, &environment)?;
     println!("To test the Python package: cd python && . .venv/bin/activate && pytest");
     Ok(())
+}
+
+/// Links the program that starts the servers to where `conftest.py` looks for it.
+fn link_server_starter() -> Result {
+    tools::link(&built_file("with-servers")?, &root().join("target/test-tools/with-servers"))
 }
 
 /// Copies the library that Cargo has built to where Python imports it.
@@ -142,6 +146,7 @@ fn pytest_with_requirements(name: &str) -> Result<Command> {
 }
 
 fn pytest(programs: &Path) -> Result<Command> {
+    link_server_starter()?;
     let mut command = command(&built_file("with-servers")?);
     command.arg("--postgres-only").arg(root().join("target/python/server-logs"));
     command.arg(programs.join("python")).args(["-m", "pytest", "--numprocesses=3", "--dist=worksteal"]);
