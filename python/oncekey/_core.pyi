@@ -50,6 +50,9 @@ def derive_key(operation_id: str, scope: str, name: str) -> str: ...
 def recipe(ignore: Sequence[str], headers: Sequence[str]) -> str:
     """Returns the stored form of the fingerprint settings."""
 
+def decode_replay(answer: bytes) -> tuple[int, list[tuple[bytes, bytes]], bytes] | None:
+    """Returns the status, header lines and body in an answer of `_claim_or_replay`, or None if it has no replay."""
+
 def problem(
     code: str,
     detail: str | None,

@@ -14,7 +14,7 @@ mod _core {
     use oncekey_core::fingerprint::{Body, RequestParts};
     use oncekey_core::policy::{RecordingPolicy, ResponseClass, Specificity, StatusSet, merge_status_lists};
     use oncekey_core::problem::{Code, ProblemFormat, Profile};
-    use oncekey_core::response::{recorded_lines, strip_reserved};
+    use oncekey_core::response::{self, recorded_lines, strip_reserved};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{
         Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, OperationId, Problem, Recipe, Scope,
@@ -223,6 +223,16 @@ mod _core {
     /// A status, header lines and a body.
     type Rendered = (u16, Vec<(Vec<u8>, Vec<u8>)>, Vec<u8>);
 
+    fn render(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Rendered {
+        let headers = headers.iter().map(|(name, value)| (name.as_str().into(), value.as_bytes().into()));
+        (status.as_u16(), headers.collect(), body.to_vec())
+    }
+
+    #[pyfunction]
+    fn decode_replay(answer: &[u8]) -> Option<Rendered> {
+        response::decode_replay(answer.to_vec().into()).map(|(status, headers, body)| render(status, &headers, &body))
+    }
+
     #[pyfunction]
     #[expect(clippy::too_many_arguments, reason = "a Python class for them would have no other use")]
     fn problem(
@@ -252,8 +262,7 @@ mod _core {
         if as_page {
             problem.show_as_page(&mut response, Into::into);
         }
-        let headers = response.headers().iter().map(|(name, value)| (name.as_str().into(), value.as_bytes().into()));
-        Ok((response.status().as_u16(), headers.collect(), response.body().to_vec()))
+        Ok(render(response.status(), response.headers(), response.body()))
     }
 
     #[pyfunction]

@@ -7,7 +7,7 @@ use http::header::{
     AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, COOKIE, HOST, SET_COOKIE,
     TRAILER, WWW_AUTHENTICATE,
 };
-use http::{HeaderMap, HeaderName, StatusCode};
+use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 
 use crate::TraceContext;
 use crate::policy::RecordingPolicy;
@@ -139,6 +139,27 @@ pub fn recorded_lines(headers: &HeaderMap, recording: &RecordingPolicy) -> Strin
         lines.push('\n');
     }
     lines
+}
+
+/// Reverses [`recorded_lines`] for one value. A character that is not Latin-1 becomes `?`.
+pub fn recorded_value(text: &str) -> Option<HeaderValue> {
+    let bytes: Vec<_> = text.chars().map(|character| u8::try_from(character).unwrap_or(b'?')).collect();
+    HeaderValue::from_bytes(&bytes).ok()
+}
+
+/// Reads the status, headers and body of a replay from `oncekey._claim_or_replay` or `oncekey._reserve`. They return a
+/// stored head that is followed by its body, such as `1 201 stored\nlocation:/7\n\n{}`.
+///
+/// Returns `None` for anything else, which `oncekey.claim` must then decide. That includes a value of `run_then`, which
+/// is stored like a response, but which no client may see.
+pub fn decode_replay(mut head: Bytes) -> Option<(StatusCode, HeaderMap, Bytes)> {
+    let body = head.split_off(head.windows(2).position(|pair| pair == b"\n\n")? + 2);
+    let RecordedResponse { status, mut headers, body, .. } = RecordedResponse::decode(&head, Some(body)).ok()?;
+    let RecordedBody::Stored(body) = body else { return None };
+    for value in headers.values_mut().filter(|value| !value.as_bytes().is_ascii()) {
+        *value = recorded_value(str::from_utf8(value.as_bytes()).ok()?)?;
+    }
+    (!headers.contains_key(VALUE_MARK)).then_some((status, headers, body))
 }
 
 /// Removes hop-by-hop headers, including those listed in `Connection` (protocol rule H2).

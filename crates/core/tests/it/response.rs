@@ -7,7 +7,9 @@
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::policy::RecordingPolicy;
-use oncekey_core::response::{DecodeError, RecordedBody, end_to_end_trailers, strip_hop_by_hop, strip_reserved};
+use oncekey_core::response::{
+    DecodeError, RecordedBody, decode_replay, end_to_end_trailers, strip_hop_by_hop, strip_reserved,
+};
 use oncekey_core::{InvalidTraceContext, RecordedResponse, TraceContext};
 use proptest::prelude::*;
 
@@ -269,6 +271,22 @@ fn trailers_are_filtered_like_headers() {
     let response = response.with_trailers(&headers(&lines), &recording);
     assert_eq!(response.trailers, headers(&[("X-Sum", "1")]));
     assert!(response.without_body().trailers.is_empty());
+}
+
+#[test]
+fn replay_is_decoded_only_from_a_plain_head_with_its_body() {
+    let (status, headers, body) = decode_replay("1 201 stored\na:é\na:€\n\n\n\nbody".into()).unwrap();
+    let values: Vec<_> = headers.get_all("a").iter().map(HeaderValue::as_bytes).collect();
+    assert_eq!((status.as_u16(), &values[..], &body[..]), (201, &[&b"\xe9"[..], b"?"][..], &b"\n\nbody"[..]));
+    for other in [
+        "",
+        "1 201 not-stored\n\n",
+        "1 202 stored\noncekey-value:1\n\nbody",
+        "2 201 stored\n\ntrailer:1\n\nbody",
+        "4 201 sealed\n\nbody",
+    ] {
+        assert_eq!(decode_replay(other.into()), None, "{other:?}");
+    }
 }
 
 #[test]

@@ -101,8 +101,8 @@ async fn temporary_type_does_not_run_as_the_owner() {
 #[tokio::test]
 async fn only_the_listed_functions_run_as_the_owner() {
     const DEFINERS: &str = "
-        _abandon _bind_step _claim_new _complete_any_attempt _complete_raw _lookup _oldest_supported_version _recipe
-        _replace_value _report_unknown _require_outcome _resume _schema_version _stats
+        _abandon _bind_step _claim_or_replay _complete_any_attempt _complete_raw _lookup _oldest_supported_version
+        _recipe _replace_value _report_unknown _require_outcome _resume _schema_version _stats
         claim complete complete_text confirm finish list_unknown release resolve sweep";
     let shop = Shop::open(Target::Postgres15).await;
     let owner = shop.connect().await;
