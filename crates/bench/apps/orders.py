@@ -39,13 +39,14 @@ TABLES = """
 
 
 def prepare_count():
-    """Returns the worker's process ID, for a count of its instructions.
+    """Returns the worker's process ID, for a count of its instructions or its memory.
 
-    It turns off full garbage collections. One comes every few hundred requests and costs as much as a dozen of
-    them, so a short count would include it or not by chance. The collections of young objects still count.
+    With `COUNTS_INSTRUCTIONS`, it turns off full garbage collections. One comes every few hundred requests and costs as
+    much as a dozen of them, so a short count would include it or not by chance. Those of young objects still count.
     """
-    gc.collect()
-    gc.set_threshold(*gc.get_threshold()[:2], 1_000_000)
+    if "COUNTS_INSTRUCTIONS" in os.environ:
+        gc.collect()
+        gc.set_threshold(*gc.get_threshold()[:2], 1_000_000)
     return os.getpid()
 
 

@@ -120,12 +120,12 @@ impl Series {
 pub(crate) struct Spread {
     min: f64,
     /// The upper median, if the number of rounds is even.
-    median: f64,
+    pub(crate) median: f64,
     max: f64,
 }
 
 impl Spread {
-    fn of(values: impl Iterator<Item = f64>) -> Self {
+    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
         let mut values: Vec<_> = values.collect();
         values.sort_by(f64::total_cmp);
         Self { min: values[0], median: values[values.len() / 2], max: values[values.len() - 1] }

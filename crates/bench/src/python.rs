@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use oncekey_testkit::{Process, free_address, python};
+use oncekey_testkit::{Client, Process, TestRequest, free_address, python};
 
 use crate::database::{Database, Store};
 use crate::server::Server;
@@ -64,6 +64,12 @@ pub(crate) fn build_package() -> Result<PathBuf> {
         }
     }
     workspace::output_dir("python")
+}
+
+/// Returns the ID of the process that handles an application's requests. Under gunicorn, it is the server's child.
+pub(crate) async fn worker_id(target: &Target) -> Result<i32> {
+    let response = Client::new(target.server.address).call(&TestRequest::get("/pid")).await?;
+    Ok(str::from_utf8(&response.body)?.parse()?)
 }
 
 impl Application {

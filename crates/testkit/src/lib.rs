@@ -48,7 +48,7 @@ pub use frames::FrameClient;
 pub use http2::{Http2Client, collect_response};
 pub use loopback::{free_address, raise_open_files, scratch_dir};
 pub use postgres::{CommitFaultProxy, CutPoint, Pooler, Postgres, PostgresServer, Release, libfaketime};
-pub use process::{Lines, MemoryUsage, Process, children};
+pub use process::{Lines, MemoryUsage, Process, children, memory};
 pub use proxy::{Direction, FaultProxy};
 pub use raw_client::{RawClient, RawResponse};
 pub use redis::{Redis, RedisCluster, RedisRelease, RedisSentinels, RedisServer};

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use crate::{Client, TEST_TIMEOUT, TestRequest};
 
 pub use self::lines::Lines;
-pub use self::usage::{MemoryUsage, children};
+pub use self::usage::{MemoryUsage, children, memory};
 
 /// Interval between readiness checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -17,7 +17,8 @@ pub struct MemoryUsage {
     pub peak_virtual: u64,
 }
 
-pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
+/// Returns the current memory usage of a process.
+pub fn memory(pid: i32) -> io::Result<MemoryUsage> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let bytes = |name: &str| {
         let line = status.lines().find_map(|line| line.strip_prefix(name));
