@@ -124,8 +124,8 @@ pub(crate) enum Command {
     Serve,
     /// Serve the dashboard, admin API and metrics without a gateway
     ///
-    /// For applications that use the Python package or the SQL interface. Requires a postgres://
-    /// store with the current schema. It never migrates or sweeps.
+    /// For applications that use the Rust library, the Python package or the SQL interface.
+    /// Requires a postgres:// store with the current schema. It never migrates or sweeps.
     #[command(args = STORE_FLAGS.map(flag), arg = flag("--admin"))]
     #[command(mut_arg("--store", |store| store.help("The application's database: postgres://...")))]
     Dashboard,

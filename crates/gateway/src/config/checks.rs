@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use http::HeaderName;
+use oncekey_core::problem::Profile;
 use oncekey_core::{KeySource, ScopeSource, unreachable_source};
 use oncekey_tower::AllowedOrigin;
 use oncekey_tower::policy::{GuaranteeLimit, OnUnknown, Policy};
@@ -229,7 +230,8 @@ impl Validator<'_> {
     fn check_limits(&mut self, route: &RouteSettings) {
         if route.ttl.value < Duration::from_hours(24) {
             self.warn("ttl", "under 24h: retries after the record expires execute again");
-        } else if route.ttl.value > Duration::from_hours(72) {
+        } else if route.ttl.value > Duration::from_hours(72) && route.profile(self.top) != Profile::Webhook {
+            // Do not warn on a webhook route, whose `ttl` must outlast redeliveries that can come weeks later.
             self.warn("ttl", "over 72h: longer retention increases the store's size");
         }
         if route.response_timeout.is_some_and(|timeout| self.top.shutdown_timeout.value < timeout.value) {

@@ -38,19 +38,20 @@ pub(crate) async fn stats(
     if console.json {
         console.print_json(&view)?;
     } else {
-        console.print(&render_table(&view))?;
+        console.print(&render_table(&view, !routes.is_empty()))?;
     }
     Ok(())
 }
 
-fn render_table(view: &StatsView) -> String {
+fn render_table(view: &StatsView, has_routes: bool) -> String {
     let mut rows = Vec::new();
     let mut add_row = |name: &str, value: &str| rows.push([name.to_owned(), value.to_owned()]);
     for (state, count) in &view.records {
         add_row(state, &count.to_string());
     }
     add_row("bytes", &view.bytes.to_string());
-    add_row("guarantee", view.guarantee);
+    let note = if has_routes { "" } else { " (the store's level; a route's own depends on its mode)" };
+    add_row("guarantee", &format!("{}{note}", view.guarantee));
     add_row("store", &escape(&view.store));
     add_row("namespace", &view.namespace);
     add_row("version", view.version);

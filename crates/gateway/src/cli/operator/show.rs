@@ -66,8 +66,8 @@ fn render_fields(record: &RecordView) -> String {
         ("completed_at", or_dash(record.completed_at.as_ref())),
         ("expires_at", or_dash(record.expires_at.as_ref())),
         ("response_status", or_dash(record.response_status)),
-        ("attempts", record.attempts.to_string()),
-        ("replays", record.replays.to_string()),
+        ("attempts", or_dash(record.has_counts().then_some(record.attempts))),
+        ("replays", or_dash(record.has_counts().then_some(record.replays))),
         ("owner", record.owner.clone()),
     ];
     table(&rows.map(|(name, value)| [name.to_owned(), value]))

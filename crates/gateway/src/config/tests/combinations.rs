@@ -247,6 +247,13 @@ fn typical_settings_produce_no_warnings() {
 }
 
 #[test]
+fn webhook_route_may_outlast_redeliveries_without_a_warning() {
+    let route = "[[route]]\npath = '/hook'\nprofile = 'webhook'\nkey_from = ['json:/id']";
+    assert_eq!(warnings(&format!("{route}\nttl = '45d'")), "");
+    assert!(warnings(&format!("{route}\nttl = '1h'")).contains("under 24h"));
+}
+
+#[test]
 fn inherited_warning_is_reported_once() {
     let text = r#"
         [defaults]

@@ -20,9 +20,12 @@ async fn records_can_be_listed_shown_copied_and_purged() {
     let sql = Sql::connect(&source).await;
     sql.execute(&succeed(&source, &["migrate", "--print-sql"])).await;
     sql.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{{}}', 'the order') FROM {CLAIM}")).await;
-    assert!(succeed(&source, &["records", "list"]).contains("order-1"));
+    let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let listed = succeed(&source, &["records", "list"]);
+    assert!(words(&listed).ends_with("201 - - /orders acc-1 order-1"), "{listed}");
     let shown = succeed(&source, &["records", "show", "--scope", "acc-1", "--key", "order-1"]);
     assert!(shown.contains("sql") && shown.contains("completed") && shown.contains("/orders"), "{shown}");
+    assert!(words(&shown).contains("attempts - replays -"), "{shown}");
 
     let copied = run(&["copy", "--from", &source, "--to", &destination]);
     assert!(copied.status.success(), "{copied:?}");
