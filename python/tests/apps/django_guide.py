@@ -1,6 +1,8 @@
 """Builds a project from the guides' Django samples, which are its arguments after the database's URL."""
 
 import sys
+from copy import deepcopy
+from datetime import timedelta
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -15,7 +17,7 @@ from django.test import Client, override_settings
 from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
 
-url, settings_sample, whole_api_sample, *view_samples = sys.argv[1:]
+url, settings_sample, whole_api_sample, guests_sample, *view_samples = sys.argv[1:]
 parameters = conninfo_to_dict(url)
 project: dict[str, Any] = {
     "INSTALLED_APPS": [f"django.contrib.{name}" for name in ("auth", "contenttypes", "sessions")],
@@ -25,6 +27,7 @@ project: dict[str, Any] = {
     ],
 }
 project["INSTALLED_APPS"].append("procrastinate.contrib.django")
+guests_project = deepcopy(project)
 exec(settings_sample, {}, project)
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
 settings.configure(
@@ -78,7 +81,7 @@ views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_r
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
 views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
 views |= {"send_receipt": send_receipt, "carrier": Mock(), "bank": Mock(), "logger": Mock()}
-views |= {"graphql_view": graphql_view}
+views |= {"graphql_view": graphql_view, "timedelta": timedelta, "ApiKey": Mock(), "bearer": Mock()}
 exec("\n".join(view_samples), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
@@ -89,6 +92,9 @@ urlpatterns = [
     path("plain-orders", views["create_order"]),
     path("orders/<order_id>/refund", views["refund"]),
     path("graphql", views["graphql"]),
+    path("checkout/", Plain.as_view({"post": "create"})),
+    path("sign-up", views["sign_up"]),
+    path("", lambda request: HttpResponse()),
 ]
 
 client = Client(raise_request_exception=False)
@@ -123,6 +129,20 @@ responses = [client.post("/graphql", {"name": "g"}, headers={"Idempotency-Key": 
 order = {"order": Group.objects.get(name="g").pk}
 results = [(each.status_code, each.json()["data"], each.get("Idempotent-Replayed")) for each in responses]
 assert results == [(200, None, None), (200, None, None), (200, order, None), (200, order, "true")], results
+
+# The scope functions return the owner of a valid credential, and otherwise None.
+for owner, scopes in [(Mock(pk=7), [("api-key", 7), 7]), (None, [None, None])]:
+    views["ApiKey"].objects.filter().first.return_value = views["bearer"].return_value = owner
+    assert [views[name](Mock()) for name in ("api_key_scope", "ninja_scope")] == scopes
+
+# A guest who has loaded a page gets replays, also for a form whose CSRF token has changed.
+exec(guests_sample, {}, guests_project)
+with override_settings(ONCEKEY=guests_project["ONCEKEY"], MIDDLEWARE=guests_project["MIDDLEWARE"]):
+    guest = Client()
+    guest.get("/")
+    responses = [guest.post("/checkout/", {"name": "guest"}, headers={"Idempotency-Key": "guest"}) for _ in range(2)]
+    responses += [guest.post("/sign-up", {"idempotency_key": "form", "csrfmiddlewaretoken": token}) for token in "ab"]
+assert [(each.status_code, each.get("Idempotent-Replayed")) for each in responses] == [(201, None), (201, "true")] * 2
 
 # The settings for a whole API protect a view that has no decorator.
 exec(whole_api_sample, {}, project)

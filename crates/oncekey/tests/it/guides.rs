@@ -191,3 +191,62 @@ async fn deadpool_with_a_timeout_answers_instead_of_hanging() -> Result<(), ApiE
     assert_eq!(send(&once, "k", "insert a").await.summary(), "503 store-unavailable");
     Ok(())
 }
+
+/// The route and the test of `docs/rust/library.md`, with that page's imports and layout.
+#[rustfmt::skip]
+mod library {
+    use axum::extract::{Extension, State};
+    use axum::{Json, Router, http::StatusCode, response::Response, routing::post};
+    use oncekey::{Once, axum::Idempotent};
+    use sqlx::PgPool;
+
+    #[derive(Clone)]
+    struct User {
+        id: i64,
+    }
+
+    async fn create_order(
+        Extension(user): Extension<User>,
+        State(once): State<Once<PgPool>>,
+        request: Idempotent<Json<String>>,
+    ) -> Response {
+        request.run(&once, user.id, async |tx, Json(item)| {
+            let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id").bind(item);
+            let id: i64 = insert.fetch_one(&mut *tx).await.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+            Ok::<_, StatusCode>((StatusCode::CREATED, Json(id)))
+        }).await
+    }
+
+    fn app(pool: PgPool) -> Router {
+        Router::new().route("/orders", post(create_order)).with_state(Once::new(pool))
+    }
+
+    async fn test_pool() -> PgPool {
+        let shop = crate::fixture::Shop::without_schema().await;
+        shop.execute("CREATE TABLE orders (id bigserial, item text)").await;
+        PgPool::connect(&shop.url()).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn retry_is_replayed() {
+        use axum::{body::Body, http::Request};
+        use tower::ServiceExt;
+
+        let pool = test_pool().await;
+        Once::new(pool.clone()).install().await.unwrap();
+        let router = app(pool.clone()).layer(Extension(User { id: 7 }));
+
+        for is_retry in [false, true] {
+            let request = Request::post("/orders")
+                .header("Content-Type", "application/json")
+                .header("Idempotency-Key", "order-1")
+                .body(Body::from(r#""tea""#))
+                .unwrap();
+            let response = router.clone().oneshot(request).await.unwrap();
+            assert_eq!(response.status(), StatusCode::CREATED);
+            assert_eq!(response.headers().contains_key("Idempotent-Replayed"), is_retry);
+        }
+        let orders = sqlx::query("SELECT id FROM orders").fetch_all(&pool).await.unwrap();
+        assert_eq!(orders.len(), 1);
+    }
+}
