@@ -540,7 +540,7 @@ def test_later_dependency_cannot_refund_what_was_rolled_back(shop: Shop) -> None
 
 
 @pytest.mark.parametrize(
-    "place", ["exception handler", "task", "task of a stream", "earlier dependency", "exit code", "second session"]
+    "place", ["exception handler", "task", "task of a stream", "earlier dependency", "after yield", "second session"]
 )
 def test_code_around_a_failed_handler_really_commits(shop: Shop, place: str) -> None:
     def take_fee(db: Session) -> None:
@@ -568,7 +568,7 @@ def test_code_around_a_failed_handler_really_commits(shop: Shop, place: str) -> 
         "task": [shop.transactional, shop.background_task(take_fee)],
         "task of a stream": [shop.transactional, shop.background_task(take_fee)],
         "earlier dependency": [Depends(shop.adapt(take_fee)), shop.transactional],
-        "exit code": [shop.transactional, shop.dependency(on_exit)],
+        "after yield": [shop.transactional, shop.dependency(on_exit)],
     }
     shop.app.add_exception_handler(LookupError, on_exception)
     shop.serve(handler, *dependencies.get(place, ()))
