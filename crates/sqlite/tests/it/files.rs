@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::thread;
 
 use oncekey_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
-use oncekey_store::{StoreError, StoreHandle};
+use oncekey_store::StoreError;
 use oncekey_testkit::store::{granted, samples};
 
 use crate::fixture::{TestDatabase, clock, new_store};
@@ -153,7 +153,7 @@ async fn tmpfs_is_best_effort() {
     let directory = tempfile::tempdir_in("/dev/shm").expect("create directory on tmpfs");
     let options = SqliteOptions::new(directory.path().join("records.db"));
     migrate(&options).expect("create database");
-    let store = StoreHandle::from(SqliteStore::open(options, clock()).expect("open database"));
+    let store = oncekey_store::StoreHandle::from(SqliteStore::open(options, clock()).expect("open database"));
     let guarantee = store.guarantee().await.expect("read guarantee");
     assert_eq!(guarantee.level, oncekey_store::GuaranteeLevel::BestEffort);
     assert!(guarantee.limits[0].contains("tmpfs"), "{guarantee:?}");
