@@ -31,6 +31,7 @@ from sqlalchemy.orm import Session
 from test_guides import DOCS
 from test_recovery import Clock, documented_client
 
+from oncekey import ConfigurationError
 from oncekey._modes.transactional import TransactionalExecution
 from oncekey._store.functions import Functions
 from oncekey.fastapi._store import LoopStore
@@ -197,3 +198,26 @@ def test_middleware_gets_the_same_answer_only_for_the_same_request(
 
     shop.post()
     assert (results, len(callers)) == ([200, "replay", expected], passes)
+
+
+@pytest.mark.parametrize("mode", ["at_most_once", "transactional"])
+def test_batch_that_bypasses_the_middleware_is_refused(shop: Shop, mode: str) -> None:
+    """Otherwise its items would run under the key and the body of the batch, and their retries would run again."""
+    calls = []
+
+    async def receive() -> dict[str, Any]:
+        return {"type": "http.request"}
+
+    @shop.app.post("/batch")
+    async def batch(request: Request, through: str) -> None:
+        item = {**request.scope, "path": "/", "raw_path": b"/", "headers": [(b"idempotency-key", b"key")]}
+        await (shop.app.router if through == "router" else shop.app)(item, receive, lambda _: asyncio.sleep(0))
+
+    shop.serve(
+        calls.append, shop.transactional if mode == "transactional" else Depends(shop.idempotency.at_most_once())
+    )
+    with pytest.raises(ConfigurationError, match="instead of its router"):
+        shop.client.post("/batch?through=router")
+    for _ in ("first attempt", "retry"):
+        shop.client.post("/batch?through=app").raise_for_status()
+    assert len(calls) == 1
