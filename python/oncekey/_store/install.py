@@ -5,15 +5,16 @@ from oncekey._errors import ConfigurationError, describe, sqlstate
 from oncekey._options import Settings
 from oncekey._store.databases import call_sync, transaction_on
 
-# The SQLSTATEs that become a `ConfigurationError`: the installer refused the schema, or the role lacks a privilege.
-_REFUSALS = ("55000", "42501")
+# The SQLSTATEs that become a `ConfigurationError`: the installer refused the schema, the role lacks a privilege, or the
+# tables stayed locked. SQLAlchemy's own error would bury that message under the text of the whole installer.
+_REFUSALS = ("55000", "42501", "55P03")
 
 
 def install_schema(database: object, *, schema: str = "oncekey") -> None:
     """Creates or upgrades oncekey's tables and functions. Several processes can call it at once.
 
     Call it in every deployment, and not from a migration, which runs only once. If an upgrade cannot lock oncekey's
-    tables in about 40 seconds, it changes nothing, and raises the driver's error.
+    tables in about 40 seconds, it changes nothing, and raises `ConfigurationError`.
 
     `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. If it has a transaction
     open, the schema commits with that. Raises `ConfigurationError` if it is not PostgreSQL, if the schema no longer
