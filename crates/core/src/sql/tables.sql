@@ -1,3 +1,5 @@
+-- === tables.sql ===
+--
 -- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
 
 -- Holds this store's status in `oncekey copy`, the command that moves records between stores. For example, the marker
@@ -20,7 +22,7 @@ CREATE TABLE oncekey.idempotency_copy (
 -- The table has no CHECK constraints, because PostgreSQL would prepare them again for every statement. The Rust store
 -- validates each row when it reads the row instead.
 CREATE TABLE oncekey.idempotency_keys (
-    -- The operation ID. It is derived from the namespace, scope and key, and verified on every read.
+    -- The operation ID. It is derived from the namespace, scope and key, which the gateway verifies on every read.
     id UUID NOT NULL PRIMARY KEY,
     -- The sequence number of the current claim. Lists of records are sorted by this column. It is negative if
     -- `oncekey copy` imported the record from another store.
@@ -92,9 +94,9 @@ CREATE TABLE oncekey.idempotency_keys (
     -- that moves leaves a gap, which a later claim fills. That is costly, because PostgreSQL then often writes the
     -- whole old page to the write-ahead log (WAL).
     fillfactor = 90,
-    -- Vacuum when about a tenth of the rows are dead. Each operation leaves two dead rows: one when its claim is
-    -- updated, and one when its record is deleted. Vacuuming more often would mainly add writes, because every vacuum
-    -- rewrites most of the primary key index.
+    -- Vacuum when about a tenth of the rows are dead. Each operation leaves up to two dead rows: one when its
+    -- claim is updated, and one when its record is deleted. Vacuuming more often would mainly add writes, because every
+    -- vacuum rewrites most of the primary key index.
     autovacuum_vacuum_scale_factor = 0.1,
     autovacuum_vacuum_insert_scale_factor = 0.05,
     autovacuum_analyze_scale_factor = 0.05

@@ -1,3 +1,5 @@
+-- === trigger.sql ===
+--
 -- Create the trigger that refuses an early commit, unless it exists. PostgreSQL cannot replace a constraint trigger,
 -- and dropping it would wait for every open claim. An upgrade that changes its definition must drop it.
 IF NOT EXISTS (
