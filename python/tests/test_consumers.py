@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from celery import Celery
@@ -18,9 +19,11 @@ from harness import PACKAGE, Database, wait_until
 from sessions import Base
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.exc import OperationalError
+from sqlalchemy.orm import Session, sessionmaker
 from test_guides import CONSUMERS, DOCS, samples
 
 import oncekey
+from oncekey.sqlalchemy import commit_or_flush
 
 pytestmark = pytest.mark.filterwarnings("ignore:The ``noload`` loader strategy")  # In Celery's SQL transport
 
@@ -302,3 +305,20 @@ def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:
         with suppress(TimeoutError):
             names["remind"](invoice_id)
     assert sent == [7, 8]
+
+
+def test_webhooks_retry_queues_its_task_after_an_outage_of_the_broker(database: Database) -> None:
+    """The control is queued with `then`, inside the function."""
+    bill, control = (Mock(delay=Mock(side_effect=[ConnectionError, None])) for _ in range(2))
+
+    def mark_as_paid(db: Session, order_id: int) -> None:
+        db.execute(text("INSERT INTO entries (tag, name) VALUES ('7', 'paid')"))
+        commit_or_flush(db, then=control.delay)
+
+    sessions = sessionmaker(create_engine(database.url("postgresql+psycopg"), poolclass=NullPool))
+    names: dict[str, Any] = {"oncekey": oncekey, "engine": sessions, "mark_as_paid": mark_as_paid, "bill": bill}
+    exec(samples(CONSUMERS, "Queue a task from a webhook")[0], names)
+    with pytest.raises(ConnectionError):
+        names["handle_payment"](7, 1200)
+    names["handle_payment"](7, 1200)
+    assert (database.entries("7"), bill.delay.call_count, control.delay.call_count) == (["paid"], 2, 1)
