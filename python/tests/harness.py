@@ -208,6 +208,14 @@ class Route:
     def post(self, key: str, steps: str, query: str = "", **headers: str | None) -> httpx.Response:
         return self.server.post(self.path + query, key, steps, **headers)
 
+    def post_past_locks(self, key: str, steps: str) -> httpx.Response:
+        """Like `post`, but retries the 503 that FastAPI gives if a sweep or another write had the key locked."""
+        for _ in range(5):
+            response = self.post(key, steps)
+            if problem(response) != (503, "not-committed"):
+                break
+        return response
+
     def retry_if_fastapi(self, waiter: httpx.Response) -> httpx.Response:
         """Returns the response that a waiter's handler gives once its key is free. In FastAPI, that takes a retry."""
         if self.server.kind in ("gunicorn", "uvicorn"):

@@ -155,7 +155,9 @@ class Payment:
 
     def retry_after(self, interval: str) -> httpx.Response:
         self.server.database.pass_time(self.key, interval)
-        return self.post()
+        response = self.post()
+        # Retry once more if a new worker's first sweep had the record locked.
+        return self.post() if problem(response) == (503, "not-committed") else response
 
     def effects(self) -> tuple[list[str], int, int]:
         """Returns the statuses of the payment's rows, and the numbers of charges and orders."""

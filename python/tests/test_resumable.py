@@ -32,7 +32,7 @@ class Attempts(ExitStack):
     def start(self) -> None:
         self._gates.execute("SELECT pg_advisory_lock(%s)", [len(self._requests) + 1])
         blocked = self.route.database.count(BLOCKED)
-        self._requests.append(in_background(self.route.post, self.key, self.steps))
+        self._requests.append(in_background(self.route.post_past_locks, self.key, self.steps))
         wait_until("the attempt", lambda: self.route.database.count(BLOCKED) > blocked)
 
     def start_after_the_lease(self) -> None:
@@ -61,9 +61,9 @@ def test_only_the_retry_window_limits_the_attempts(route: Route) -> None:
     key = unique()
     route.post(key, "return 502")
     route.database.pass_time(key, "22 hours")
-    assert problem(route.post(key, "return 502")) == (502, None)
+    assert problem(route.post_past_locks(key, "return 502")) == (502, None)
     route.database.pass_time(key, "1 hour")
-    assert problem(route.post(key, "return 502")) == (504, "outcome-unknown")
+    assert problem(route.post_past_locks(key, "return 502")) == (504, "outcome-unknown")
 
 
 def test_rejection_of_a_first_attempt_is_final(route: Route) -> None:
@@ -152,7 +152,7 @@ def test_unknown_outcome_of_an_at_most_once_attempt_is_not_resumed(route: Route)
     key = unique()
     route.post(key, "return 502")
     route.database.execute("UPDATE oncekey.idempotency_keys SET first_token = NULL WHERE idempotency_key = %s", key)
-    assert problem(route.post(key, "return 502")) == (504, "outcome-unknown")
+    assert problem(route.post_past_locks(key, "return 502")) == (504, "outcome-unknown")
 
 
 def test_open_operation_is_reported_only_after_15_minutes(route: Route) -> None:
