@@ -75,6 +75,10 @@ async fn add_label(tx: &mut PgConnection, name: &str) -> sqlx::Result<()> {
     }
 }
 
+fn declined() -> impl axum::response::IntoResponse {
+    (axum::http::StatusCode::PAYMENT_REQUIRED, [("Oncekey-Outcome", "completed")], "The card was declined.")
+}
+
 #[tokio::test]
 async fn savepoint_keeps_the_rows_before_a_failed_write() {
     let (shop, once) = open().await;
@@ -86,7 +90,7 @@ async fn savepoint_keeps_the_rows_before_a_failed_write() {
                 "savepoint" => add_label(tx, "gift").await?,
                 _ => _ = PgPool::execute(tx, "INSERT INTO labels VALUES ('gift')").await,
             }
-            Ok::<_, ApiError>((StatusCode::PAYMENT_REQUIRED, [("Oncekey-Outcome", "completed")]))
+            Ok::<_, ApiError>(declined())
         });
         assert_eq!((run.await.status().as_u16(), shop.count("orders").await), (402, orders), "{variant}");
     }
@@ -248,5 +252,73 @@ mod library {
         }
         let orders = sqlx::query("SELECT id FROM orders").fetch_all(&pool).await.unwrap();
         assert_eq!(orders.len(), 1);
+    }
+}
+
+/// The consumer of `docs/rust/consumers.md`, with that page's layout.
+#[rustfmt::skip]
+mod consumer {
+    #[derive(serde::Deserialize)]
+    struct Invoice {
+        order_id: i64,
+        cents: i64,
+    }
+
+    type Error = Box<dyn std::error::Error + Send + Sync>;
+
+    async fn handle(once: &oncekey::Once<sqlx::PgPool>, message_id: &str, message: &[u8]) -> Result<i64, Error> {
+        let invoice: Invoice = serde_json::from_slice(message)?;
+        // Pass the message as it arrived. If `Invoice` gains a field, a parsed redelivery would no longer be equal.
+        once.run("invoices", message_id, message, async |tx| {
+            let insert = sqlx::query_scalar("INSERT INTO invoices (order_id, cents) VALUES ($1, $2) RETURNING id");
+            Ok(insert.bind(invoice.order_id).bind(invoice.cents).fetch_one(tx).await?)
+        }).await
+    }
+
+    #[tokio::test]
+    async fn redelivery_gets_the_first_invoice() {
+        let (shop, once) = super::open().await;
+        shop.execute("CREATE TABLE invoices (id bigserial, order_id bigint, cents bigint)").await;
+        for (message_id, invoice_id) in [("a", 1), ("b", 2), ("a", 1)] {
+            assert_eq!(handle(&once, message_id, br#"{"order_id": 7, "cents": 1200}"#).await.unwrap(), invoice_id);
+        }
+        assert_eq!(shop.count("invoices").await, 2);
+    }
+}
+
+/// The handler of `docs/rust/drivers.md`, with that page's imports and layout.
+#[rustfmt::skip]
+mod actix {
+    use actix_web::{HttpResponse, error::ErrorInternalServerError, web};
+    use oncekey::{Once, actix_web::Idempotent};
+
+    async fn create_order(
+        user_id: web::ReqData<i64>,
+        once: web::Data<Once<sqlx::PgPool>>,
+        request: Idempotent<web::Json<String>>,
+    ) -> HttpResponse {
+        request.run(&once, *user_id, async |tx, web::Json(item)| {
+            let insert = sqlx::query("INSERT INTO orders (item) VALUES ($1)").bind(item);
+            insert.execute(&mut *tx).await.map_err(ErrorInternalServerError)?;
+            Ok::<_, actix_web::Error>(HttpResponse::Created())
+        }).await
+    }
+
+    #[tokio::test]
+    async fn retry_is_replayed_only_to_its_user() {
+        use actix_web::{App, HttpMessage as _, test};
+
+        let (shop, once) = super::open().await;
+        let app = App::new().app_data(web::Data::new(once)).route("/", web::post().to(create_order));
+        let app = test::init_service(app).await;
+        for (user_id, is_retry) in [(7_i64, false), (8, false), (7, true)] {
+            let request = test::TestRequest::post().insert_header(("Idempotency-Key", "order-1"));
+            let request = request.set_json("tea").to_request();
+            request.extensions_mut().insert(user_id);
+            let response = test::call_service(&app, request).await;
+            assert_eq!(response.status().as_u16(), 201);
+            assert_eq!(response.headers().contains_key("Idempotent-Replayed"), is_retry);
+        }
+        assert_eq!(shop.count("orders").await, 2);
     }
 }
