@@ -129,6 +129,9 @@ def worker(database: Database, tmp_path: Path) -> Iterator[Worker]:
 def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
     results = [worker.result(worker.bill(order_id)) for order_id in (7, 7, 8)]
     assert (results, worker.invoices()) == ([1, 1, 2], [(1, 7), (2, 8)])
+    # The guide's webhook queues this task for every delivery, and Stripe resends events for 30 days.
+    kept = "SELECT count(*) FROM oncekey.idempotency_keys WHERE expires_at > now() + interval '30 days'"
+    assert worker.database.execute(kept) == [(2,)]
 
 
 def test_children_do_not_share_the_installers_connection(database: Database, tmp_path: Path) -> None:
