@@ -1,12 +1,13 @@
 //! Follows the guides step by step, as a reader would.
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{docs, scratch_dir};
 
 use super::deployments::start_node_on_port;
 use super::docs::example;
 use crate::command::{guide_block, run, run_script, stdout, stdout_json};
 use crate::gateway::harness::{Gateway, assert_problem, order, setup};
-use crate::server::start_postgres;
+use crate::server::{database, start_postgres};
 
 #[tokio::test]
 async fn postgres_setup_leads_to_exactly_once() {
@@ -44,6 +45,24 @@ async fn postgres_setup_leads_to_exactly_once() {
     for is_replay in [false, true] {
         let response = gateway.send(&order("k")).await;
         assert_eq!((response.is_replay(), &response.body[..]), (is_replay, &br#"{"id":1}"#[..]));
+    }
+}
+
+#[tokio::test]
+async fn gateways_grants_cover_a_later_releases_tables() {
+    let database = database().await;
+    let role = format!("role_of_{database}");
+    let execute = async |sql: &str| POSTGRES_15.execute(&database, sql).await;
+    execute(&docs::read("sql/oncekey.sql")).await.unwrap();
+    execute(&format!("CREATE ROLE {role}")).await.unwrap();
+
+    let grants = guide_block("gateway/postgresql.md", "Run without DDL privileges", "sql");
+    let grants = grants.replace("TO oncekey", &format!("TO {role}"));
+    let (control, _) = grants.split_once("ALTER DEFAULT PRIVILEGES").unwrap();
+    for (table, grants, is_covered) in [("control", control, false), ("later", &grants, true)] {
+        execute(&format!("{grants} CREATE TABLE oncekey.{table} (id serial)")).await.unwrap();
+        let result = execute(&format!("SET ROLE {role}; INSERT INTO oncekey.{table} DEFAULT VALUES")).await;
+        assert_eq!(result.is_ok(), is_covered, "{table}: {result:?}");
     }
 }
 
