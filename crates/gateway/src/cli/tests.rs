@@ -12,9 +12,13 @@ use crate::config::{Sources, load_str};
 /// The systemd unit's configuration file. The documentation names no other absolute path.
 const CONFIG_FILE: &str = "/etc/oncekey/oncekey.toml";
 
-/// The tested files from which the guides print Rust that does not compile by itself.
-const RUST_SOURCES: [&str; 3] =
-    ["crates/oncekey/tests/it/guides.rs", "examples/payment/src/api.rs", "examples/payment/src/payments.rs"];
+/// The tested files from which the guides print their Rust.
+const RUST_SOURCES: [&str; 4] = [
+    "crates/oncekey/tests/it/guides.rs",
+    "crates/tower/tests/it/postgres/guide.rs",
+    "examples/payment/src/api.rs",
+    "examples/payment/src/payments.rs",
+];
 
 /// Returns the arguments of each `oncekey` command in a script, with values in place of placeholders.
 fn command_lines(script: &str) -> Vec<Vec<String>> {
@@ -71,12 +75,7 @@ fn check(sample: &Sample) -> Result<(), String> {
         "rust" if page.ends_with("retry-libraries.md") => {
             require(read("crates/gateway/tests/compatibility/reqwest_retry.rs").ends_with(code), "not the tested code")
         }
-        "rust" => {
-            let includes_page =
-                |name: &&str| read(&format!("crates/{name}/src/lib.rs")).contains(&format!("../{page}"));
-            require(["oncekey", "tower"].iter().any(includes_page), "not a doctest")
-        }
-        "rust,ignore" => {
+        "rust" | "rust,ignore" => {
             let unindent = |code: &str| code.lines().map(str::trim_start).collect::<Vec<_>>().join("\n");
             let has_sample = |path: &&str| unindent(&read(path)).contains(&unindent(code));
             require(RUST_SOURCES.iter().any(has_sample), "not an excerpt of tested code")
@@ -112,6 +111,7 @@ fn control_with_wrong_samples_is_rejected() {
         ("console", "$ oncekey check --config /etc/oncekey.toml"),
         ("inline", "oncekey report"),
         ("js", "untested()"),
+        ("rust", "untested()"),
         ("rust,ignore", "untested()"),
     ] {
         let (page, heading) = ("README.md".to_owned(), "A new section".to_owned());

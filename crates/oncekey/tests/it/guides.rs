@@ -196,6 +196,41 @@ async fn deadpool_with_a_timeout_answers_instead_of_hanging() -> Result<(), ApiE
     Ok(())
 }
 
+/// The handler of the READMEs, with their imports and layout.
+#[rustfmt::skip]
+mod readme {
+    use axum::{Extension, Json, extract::State, http::StatusCode, response::Response};
+    use oncekey::{Once, axum::Idempotent};
+
+    async fn create_order(
+        Extension(user_id): Extension<i64>, // from your authentication
+        State(once): State<Once<sqlx::PgPool>>, // `Once::new(pool)`, after `once.install().await?`
+        request: Idempotent<Json<String>>,
+    ) -> Response {
+        request.run(&once, user_id, async |tx, Json(item)| {
+            let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id").bind(item);
+            let id: i64 = insert.fetch_one(tx).await.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+            Ok::<_, StatusCode>((StatusCode::CREATED, Json(id))) // oncekey commits the row together with this response.
+        }).await
+    }
+
+    #[tokio::test]
+    async fn retry_gets_the_first_order_of_its_user() {
+        use axum::{body::{Body, to_bytes}, extract::FromRequest as _, http::Request};
+
+        let (shop, once) = super::open().await;
+        shop.execute("ALTER TABLE orders ADD id bigserial").await;
+        for (user_id, order_id) in [(7, "1"), (8, "2"), (7, "1")] {
+            let request = Request::post("/").header("Content-Type", "application/json").header("Idempotency-Key", "k");
+            let request = Idempotent::from_request(request.body(Body::from(r#""tea""#)).unwrap(), &()).await.unwrap();
+            let response = create_order(Extension(user_id), State(once.clone()), request).await;
+            assert_eq!(response.status(), StatusCode::CREATED);
+            assert_eq!(to_bytes(response.into_body(), usize::MAX).await.unwrap(), order_id);
+        }
+        assert_eq!(shop.count("orders").await, 2);
+    }
+}
+
 /// The route and the test of `docs/rust/library.md`, with that page's imports and layout.
 #[rustfmt::skip]
 mod library {

@@ -1,5 +1,6 @@
 //! Transactional routes, whose handlers call `oncekey.complete_text` on a real PostgreSQL server.
 
+mod guide;
 mod migrations;
 
 use std::sync::Arc;
