@@ -1,7 +1,7 @@
-"""Q9: under FastAPI's lifespan, oncekey keeps its own idle connections for a minute."""
+"""Q9: under FastAPI's lifespan, oncekey keeps its own idle connections for a minute after a leased claim."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 from unittest.mock import Mock
 
@@ -10,8 +10,9 @@ from examples import crash_postgresql, holding
 from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 from harness import Database, in_background, is_replay, unique, wait_until
-from sqlalchemy import create_engine
+from sqlalchemy import NullPool, QueuePool, create_engine
 from sqlalchemy.ext.asyncio import create_async_engine
+from sqlalchemy.orm import Session
 
 from oncekey._store.base import Store
 from oncekey.fastapi import Idempotency
@@ -61,6 +62,28 @@ def test_connection_outlasts_a_quiet_time_but_not_a_minute(
         assert backends(database) == [kept]
         set_clock_ahead(90)
         wait_until("the connection to close", lambda: not backends(database), timeout=30)
+
+
+@pytest.mark.parametrize(("pool", "path"), [(NullPool, "/at-most-once"), (QueuePool, "/transactional")])
+def test_connection_is_not_kept_with_null_pool_or_without_a_leased_claim(
+    database: Database, pool: Any, path: str
+) -> None:
+    """Behind a pooler in session mode, a kept connection can take the slot that the application's requests need."""
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=pool)
+
+    def get_session() -> Iterator[Session]:
+        with Session(engine) as session:
+            yield session
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "alice")
+    idempotency.init_app(app)
+    app.post("/at-most-once", dependencies=[Depends(idempotency.at_most_once())])(unique)
+    app.post("/transactional", dependencies=[Depends(idempotency.transactional(get_session))])(unique)
+    with TestClient(app) as client:
+        post(client, "key", path)
+        engine.dispose()
+        # The sweeps would keep a connection with the longer limit open forever.
+        wait_until("the connection to close", lambda: not backends(database))
 
 
 @each_source
