@@ -7,6 +7,9 @@
 //!
 //! A connection can stay open and never answer again. Whatever silenced it has probably silenced the
 //! others too, so one timeout *retires* all connections that are open at the time.
+//!
+//! A server that is only stalled keeps a process for each statement that timed out. So after a timeout, each
+//! session asks on its new connection, and sends nothing else while the stall lasts (protocol rule D7).
 
 pub(crate) mod direct;
 pub(crate) mod prepared;
@@ -14,14 +17,14 @@ pub(crate) mod tls;
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use oncekey_core::Namespace;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Mutex, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_postgres::config::LoadBalanceHosts;
 use tokio_postgres::error::{DbError, Severity};
 use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Row, SimpleQueryMessage, SimpleQueryRow};
@@ -35,6 +38,9 @@ use crate::types::{Param, PgTimestamp};
 
 /// The time limit for slow statements, such as sweeps and listings.
 const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
+
+/// How many times a session asks a stalled server within the configured timeout.
+const STALL_CHECKS_PER_TIMEOUT: u32 = 10;
 
 /// Connection settings and background tasks shared by all sessions.
 pub(crate) struct Server {
@@ -69,6 +75,8 @@ pub(crate) struct Session {
     /// Set when the server sends a warning, which is the only sign that a successful commit did not
     /// wait for its standby (see `records/writer.rs`). Cleared by `take_warning`.
     warned: Arc<AtomicBool>,
+    /// The generation of the session's latest connection. If the server's differs, a statement has timed out since.
+    last_generation: AtomicU64,
 }
 
 impl Server {
@@ -89,7 +97,8 @@ impl Server {
     }
 
     /// Adapts a statement to the store's schema. The comment keeps Pgpool-II from sending a read to a
-    /// standby, where a claim that has been taken over could still look valid.
+    /// standby, where a claim that has been taken over could still look valid. `stall.sql` in
+    /// `oncekey-core` recognizes our statements by that comment.
     pub(crate) fn qualify(&self, sql: &str) -> String {
         format!("/*NO LOAD BALANCE*/ {}", self.options.schema.qualify(sql))
     }
@@ -107,9 +116,24 @@ impl Server {
         self.generation.send_modify(|current| *current = (generation + 1).max(*current));
     }
 
+    /// Connects, and waits up to the configured timeout for a stall to end. Failing at once would open a connection
+    /// for each request, and would let a request fail open although the stall ends in time.
+    ///
+    /// Each check uses a new connection, because the address may lead to another server by then.
+    async fn connect(&self, session: &Session) -> Result<OpenConnection, PgError> {
+        let started = Instant::now();
+        loop {
+            match self.connect_to_any_host(session).await {
+                Err(PgError::Stalled(_)) if started.elapsed() < self.options.timeout => {}
+                result => return result,
+            }
+            sleep(self.options.timeout / STALL_CHECKS_PER_TIMEOUT).await;
+        }
+    }
+
     /// Connects to the first host that accepts writes. Each host has its own time limit, which includes
     /// the handshake, because the kernel of a hung server still accepts connections.
-    async fn connect(&self, short_queries: bool, warned: &Arc<AtomicBool>) -> Result<OpenConnection, PgError> {
+    async fn connect_to_any_host(&self, session: &Session) -> Result<OpenConnection, PgError> {
         const TIMED_OUT: PgError = PgError::Other("timed out connecting to PostgreSQL");
         let options = self.options.clone();
         let current = spawn_blocking(move || options.reread_hosts()).await.ok().flatten();
@@ -120,8 +144,10 @@ impl Server {
             let host = &hosts[index % hosts.len()];
             let per_host = host.get_connect_timeout().copied().filter(|_| hosts.len() > 1);
             let time_limit = per_host.unwrap_or(Duration::MAX).min(self.options.timeout);
-            match timeout(time_limit, self.connect_to(host, short_queries, warned)).await.unwrap_or(Err(TIMED_OUT)) {
+            match timeout(time_limit, self.connect_to(host, session)).await.unwrap_or(Err(TIMED_OUT)) {
                 Ok(connection) => return Ok(connection),
+                // Keep the primary's stall as the result. A standby's refusal would otherwise hide it.
+                Err(_) if matches!(failure, PgError::Stalled(_)) => {}
                 Err(error) => failure = error.while_connecting(),
             }
             self.preferred_host.fetch_max(index + 1, Ordering::Relaxed);
@@ -129,12 +155,8 @@ impl Server {
         Err(failure)
     }
 
-    async fn connect_to(
-        &self,
-        host: &Config,
-        short_queries: bool,
-        warned: &Arc<AtomicBool>,
-    ) -> Result<OpenConnection, PgError> {
+    async fn connect_to(&self, host: &Config, session: &Session) -> Result<OpenConnection, PgError> {
+        let Session { short_queries, warned, last_generation, .. } = session;
         let client = if let Some(tls) = &self.tls {
             let (client, connection) = host.connect(tls.clone()).await?;
             self.tasks.spawn(drive(connection, warned.clone()));
@@ -145,13 +167,31 @@ impl Server {
             client
         };
         let generation = *self.generation.borrow();
-        let prepared = if short_queries {
+        let prepared = if *short_queries {
             StatementCache::set_up(&client).await?.map(Arc::new)
         } else {
             disable_jit(&client).await?;
             None
         };
+        if generation != last_generation.load(Ordering::Relaxed)
+            && let Some(cause) = self.find_stall(&client).await?
+        {
+            return Err(PgError::Stalled(cause));
+        }
+        last_generation.store(generation, Ordering::Relaxed);
         Ok(OpenConnection { client: Arc::new(client), generation, silent_since: Arc::default(), prepared })
+    }
+
+    /// Returns what statements are waiting for, if the server is stalled.
+    async fn find_stall(&self, client: &Client) -> Result<Option<String>, PgError> {
+        let query = self.qualify(&self.options.schema.stall_query(self.options.timeout, false));
+        match client.query_typed(&query, &[]).await.map_err(PgError::from) {
+            Ok(rows) => Ok(rows.first().map_or(Ok(None), |row| row.try_get(0))?),
+            // Assume no stall if the server rejects the query. A role that may not read `pg_locks` would otherwise
+            // never recover from a timeout.
+            Err(failure) if failure.rejection_code().is_some() => Ok(None),
+            Err(failure) => Err(failure),
+        }
     }
 }
 
@@ -204,9 +244,14 @@ where
 impl Session {
     /// Creates a session for short statements, with the configured timeout.
     pub(crate) fn new(server: &Arc<Server>) -> Self {
-        let time_limit = Some(server.options.timeout);
-        let (connection, warned) = Default::default();
-        Self { server: Arc::clone(server), connection, timeout: time_limit, short_queries: true, warned }
+        Self {
+            server: Arc::clone(server),
+            connection: Mutex::default(),
+            timeout: Some(server.options.timeout),
+            short_queries: true,
+            warned: Arc::default(),
+            last_generation: AtomicU64::default(),
+        }
     }
 
     /// Creates a session for slow statements. It still has a timeout, or a hung server would stop
@@ -235,7 +280,7 @@ impl Session {
             return Ok(connection.clone());
         }
         // Boxed to keep the future small in the common case of an open connection.
-        let fresh = Box::pin(self.server.connect(self.short_queries, &self.warned)).await?;
+        let fresh = Box::pin(self.server.connect(self)).await?;
         *connection = Some(fresh.clone());
         Ok(fresh)
     }

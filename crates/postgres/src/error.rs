@@ -87,6 +87,9 @@ pub(crate) enum PgError {
     /// The statement timed out and its connection was dropped.
     #[error("timed out waiting for PostgreSQL")]
     Timeout,
+    /// Nothing was sent, because earlier statements are still waiting on the server (protocol rule D7).
+    #[error("PostgreSQL is stalled: statements are waiting for {0}")]
+    Stalled(String),
     /// The write committed locally but may not have reached a standby.
     #[error("the server stopped waiting for its standbys; a failover could lose the commit")]
     NotReplicated,

@@ -152,6 +152,7 @@ impl PostgresOptions {
 
     /// Sets the time limit for one batch or lookup. On timeout, the connection is dropped so that
     /// a hung server cannot block callers forever. The statement is not cancelled on the server.
+    /// While it waits there for a table lock, a standby or the WAL, the store is unavailable (protocol rule D7).
     /// Defaults to 10s.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {

@@ -11,6 +11,7 @@ mod prepared;
 mod schema;
 mod sql_completion;
 mod sql_interface;
+mod stalls;
 mod standbys;
 mod tls;
 mod transitions;
