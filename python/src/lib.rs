@@ -274,4 +274,9 @@ mod _core {
     fn install_statement(schema: &str) -> PyResult<String> {
         Ok(schema.parse::<Schema>().map_err(invalid)?.install_statement())
     }
+
+    #[pyfunction]
+    fn stall_query(schema: &str, timeout_millis: u64) -> PyResult<String> {
+        Ok(schema.parse::<Schema>().map_err(invalid)?.stall_query(Duration::from_millis(timeout_millis), true))
+    }
 }

@@ -10,6 +10,7 @@ from typing import Any
 
 from oncekey._coroutines import T
 from oncekey._drivers.base import Connection, Pool
+from oncekey._store.stall import StallCheck
 
 _MAX_DOUBLINGS = 5
 
@@ -17,22 +18,26 @@ _MAX_DOUBLINGS = 5
 class Watchdog:
     """Cuts the connection of an overdue call, which would otherwise keep its thread and its pool slot forever.
 
-    A server that is only stalled keeps a process for each connection that was cut. To avoid piling those up, the
-    timeout doubles after each round of cuts, up to a limit. A successful call resets it.
+    A server that is only stalled keeps a process for each connection that was cut. `StallCheck` keeps those from piling
+    up. In case it cannot see the stall, the timeout doubles after each round of cuts, up to a limit. A successful call
+    resets it.
     """
 
-    def __init__(self, store_timeout: timedelta) -> None:
+    def __init__(self, store_timeout: timedelta, stall_check: StallCheck) -> None:
+        self._stall_check = stall_check
         # Wait for twice `store_timeout`, so that an asynchronous driver has time to cancel its statement first.
         self._least_patience = self._patience = 2 * store_timeout.total_seconds()
         self._calls: dict[Connection, tuple[Any, float]] = {}
         self._lock = threading.Lock()
 
     async def run(self, pool: Pool, work: Callable[[Connection], Awaitable[T]]) -> T:
-        """Calls `work` with one of the pool's connections."""
+        """Calls `work` with one of the pool's connections, or raises `StalledError`."""
+        self._stall_check.refuse_if_paused()
         connection = await pool.acquire()
         has_failed = True
         try:
             self._calls[connection] = (connection.driver_connection(), time.monotonic())
+            await self._stall_check.refuse_if_stalled(connection)
             result = await work(connection)
             has_failed = False
             self._patience = self._least_patience
@@ -40,6 +45,8 @@ class Watchdog:
         finally:
             with self._lock:
                 has_failed |= self._calls.pop(connection, None) is None
+            if has_failed:
+                self._stall_check.note_failure()
             await pool.release(connection, has_failed=has_failed)
 
     def cut_overdue_calls(self) -> None:
