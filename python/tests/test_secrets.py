@@ -24,6 +24,7 @@ PRINTED = {
     "Found": "result response claim_age lease_left first_token is_unconfirmed",
     "HiddenBytes": "*",
     "HiddenText": "*",
+    "KeyUse": "operation_id id",
     "LeasedClaim": "identity token first_token is_granted unanswered is_given_up",
     "ProblemError": "code detail original_status is_recoverable retry_after",
     "Settings": "*",

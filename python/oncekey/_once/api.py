@@ -16,7 +16,7 @@ from oncekey._errors import ConfigurationError, TransactionError
 from oncekey._once import values
 from oncekey._once.call import TransactionalCall
 from oncekey._once.operation import (
-    Operation,
+    OnceOperation,
     OperationContext,
     Scope,
     ScopePart,
@@ -180,7 +180,7 @@ class _OnceCall(TransactionalCall):
     async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         try:
             with OperationContext() as context:
-                context.operation = Operation(self._identity.operation_id, self._identity.scope, self._attempt)
+                context.operation = OnceOperation(self._identity.operation_id, self._identity.scope, self._attempt)
                 result = await super().run(function, *args)
         finally:
             if self._attempt is not None and self.may_have_committed:

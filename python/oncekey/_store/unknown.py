@@ -31,7 +31,7 @@ class UnknownOperation:
     """An operation that may or may not have taken effect, as `list_unknown` found it."""
 
     id: UUID
-    """What `current_operation().id` was in the handler."""
+    """What `current_operation().id` was in the handler. An earlier use of the same key had this ID too."""
 
     scope: str
     """The caller. A scope of several parts is a JSON array, such as `["acme","7"]`."""
@@ -123,6 +123,9 @@ def resolve(
     JSON value, or None for an empty one. Unless `headers` has a `Content-Type`, it follows from that type.
     After `failed`, the next retry executes, so a mistake causes a duplicate. If you have refunded its payment,
     use `completed` with a 4xx, because a retry could reuse the refunded payment and place an unpaid order.
+
+    A resumable operation starts afresh after `failed`, with new steps and derived keys. So first undo its steps and
+    its calls to providers, or the retry repeats them.
 
     It returns False if the operation has received another outcome or attempt since it was listed, or has expired.
 

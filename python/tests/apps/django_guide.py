@@ -86,6 +86,7 @@ exec("\n".join(view_samples), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
     path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
+    path("withdrawals", views["withdraw"]),
     path("submit", views["submit_order"]),
     path("shipments", views["ship"]),
     path("orders", views["check_out"]),
@@ -122,6 +123,14 @@ responses = [client.post("/shipments", {"name": "parcel"}, headers={"Idempotency
 assert [response.status_code for response in responses] == [500, 201, 201]
 assert buy_label.call_args_list == [buy_label.call_args] * 2
 assert responses[2].json() == {"order": Group.objects.get(name="parcel").pk, "label": "label"}
+
+# The bank's timeout refunds nothing. Its decline is refunded once, and is final.
+views |= {"PayoutDeclined": LookupError, "debit_wallet": save_order, "refund_wallet": Mock()}
+views["bank"].pay_out.side_effect = [TimeoutError, LookupError]
+responses = [client.post("/withdrawals", {"name": "payout"}, headers={"Idempotency-Key": "payout"}) for _ in range(3)]
+results = [(each.status_code, each.get("Idempotent-Replayed")) for each in responses]
+assert results == [(500, None), (402, None), (402, "true")], results
+views["refund_wallet"].assert_called_once()
 
 # A GraphQL error rolls the mutation back, and only the success is replayed.
 faults: list[dict[str, str]] = [{"X-Statement": "SELECT 1 / 0"}, {"X-Busy": "1"}, {}, {}]
