@@ -1,5 +1,7 @@
 //! The requests that the inner service receives.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use http::{HeaderName, Request, Response};
 use http_body_util::BodyExt;
@@ -67,6 +69,20 @@ async fn forwarded_key_is_stable_across_attempts() {
         }
     }
     assert_ne!(sent(2, "Idempotence-Key"), sent(0, "Idempotence-Key"), "the derived key depends on the scope");
+}
+
+/// The guides' advice relies on this: a provider returns the old charge's ID, which a unique column then refuses.
+#[tokio::test(start_paused = true)]
+async fn key_that_is_reused_after_its_expiry_is_forwarded_as_before() {
+    let setup = Setup::with_route(orders().forward_key_as([HeaderName::from_static("provider-key")]));
+    let harness = setup.start(Upstream::respond_with(|| created(""))).await;
+    for body in ["100", "9000"] {
+        assert_eq!(harness.send(post("abc").body(full(body)).unwrap()).await.status(), 201);
+        run_pending_tasks().await;
+        harness.clock.advance(Duration::from_hours(49));
+    }
+    let requests = harness.requests.lock();
+    assert_eq!(requests[0].headers()["provider-key"], requests[1].headers()["provider-key"]);
 }
 
 #[tokio::test(start_paused = true)]
