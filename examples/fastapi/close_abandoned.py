@@ -3,7 +3,6 @@
 import asyncio
 import logging
 from datetime import UTC, datetime, timedelta
-from uuid import UUID
 
 from sqlalchemy import select
 
@@ -24,15 +23,20 @@ async def close_abandoned_checkouts() -> None:
         if operation.route == "/payments" and operation.started_at < cutoff:
             try:
                 async with new_session() as db:
-                    status, body = await end_payment(db, operation.id)
+                    status, body = await end_payment(db, operation)
                 await oncekey.aresolve(engine, operation, "completed", status=status, body=body, reason="abandoned")
             except Exception:
                 logger.exception("operation %s is left for the next run, or for an operator", operation.id)
 
 
-async def end_payment(db: Db, operation_id: UUID) -> tuple[int, dict[str, str]]:
+async def end_payment(db: Db, operation: oncekey.UnknownOperation) -> tuple[int, dict[str, str]]:
+    # A client that reuses its key gets the same operation ID. Raise if there are several payments, or one from before
+    # this operation's first attempt. We would otherwise report or cancel the payment of an earlier checkout.
     async with db.begin():
-        payment = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation_id)))).one_or_none()
+        payment = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation.id)))).one_or_none()
+    if payment and payment.created_at < operation.started_at - RETRY_WINDOW:
+        raise LookupError(f"payment {payment.payment_id} is from an earlier use of the key")
+
     if payment and payment.order_id:  # The webhook has placed the order.
         return 201, {"payment_id": str(payment.payment_id), "order_id": payment.order_id}
     if payment:

@@ -2,11 +2,12 @@
 
 import os
 from collections.abc import AsyncIterator
+from datetime import datetime
 from typing import Annotated
 from uuid import UUID
 
 from fastapi import Depends
-from sqlalchemy import Text, func, select, text
+from sqlalchemy import DateTime, Text, func, select, text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
@@ -43,7 +44,8 @@ class PaymentRow(Base):
 
     payment_id: Mapped[UUID] = mapped_column(primary_key=True)
     account_id: Mapped[str] = mapped_column(Text)
-    operation_id: Mapped[str] = mapped_column(Text)
+    operation_id: Mapped[str] = mapped_column(Text)  # Not unique, because a client can reuse an expired key.
+    created_at: Mapped[datetime] = mapped_column(DateTime(timezone=True), server_default=func.now())
     sku: Mapped[str] = mapped_column(Text)
     cents: Mapped[int]
     status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid` or `declined`.

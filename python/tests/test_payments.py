@@ -518,6 +518,27 @@ def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment:
     assert (payment.effects(), payment.provider.calls) == ((["pending"], 1, 0), 1)
 
 
+def close_abandoned_checkouts(server: Server, provider: Provider) -> None:
+    environment = {"DATABASE_URL": server.database.url(), "PROVIDER_URL": provider.url, "PYTHONPATH": str(PACKAGE)}
+    task = [sys.executable, EXAMPLES / "fastapi/close_abandoned.py"]
+    subprocess.run(task, env=os.environ | environment, check=True, timeout=TIMEOUT)
+
+
+@pytest.mark.parametrize("has_saved_again", [False, True])
+def test_task_leaves_a_reused_key_to_an_operator(payment: Payment, has_saved_again: bool) -> None:
+    database = payment.server.database
+    payment.assert_paid_once(payment.post())
+    database.execute("UPDATE payments SET created_at = now() - interval '3 days' WHERE sku = %s", payment.key)
+    payment.provider.failure = stripe_error(503)
+    assert problem(payment.retry_after("48 hours")) == (503, None)
+    payment.provider.failure = None
+    if not has_saved_again:
+        database.execute("DELETE FROM payments WHERE sku = %s AND status = 'pending'", payment.key)
+    database.pass_time(payment.key, "24 hours")
+    close_abandoned_checkouts(payment.server, payment.provider)
+    assert database.record(payment.key) == "unknown"
+
+
 def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: Payment) -> None:
     server, provider = payment.server, payment.provider
 
@@ -537,9 +558,7 @@ def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: 
     waiting = abandon("pm_card_authenticationRequired", "24 hours")
     recent = abandon("pm_card_authenticationRequired", "23 hours 1 minute")
 
-    environment = {"DATABASE_URL": server.database.url(), "PROVIDER_URL": provider.url, "PYTHONPATH": str(PACKAGE)}
-    task = [sys.executable, EXAMPLES / "fastapi/close_abandoned.py"]
-    subprocess.run(task, env=os.environ | environment, check=True, timeout=TIMEOUT)
+    close_abandoned_checkouts(server, provider)
 
     ordered.assert_paid_once(ordered.post())
     for closed in (unsent, waiting):

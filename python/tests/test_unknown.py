@@ -267,7 +267,9 @@ def test_guide_lists_and_resolves(database: Database, engine: Engine, capsys: py
 
 
 def test_periodic_task_completes_only_payments_whose_order_exists(database: Database, engine: Engine) -> None:
-    database.execute("CREATE TABLE orders (id serial, operation_id uuid)")
+    database.execute(
+        "CREATE TABLE orders (id serial, operation_id uuid, created_at timestamptz DEFAULT clock_timestamp())"
+    )
     lose(database, "no-order")
     for key, route in [("paid", "/payments"), ("refund", "/refunds")]:
         database.execute("INSERT INTO orders (operation_id) VALUES (%s)", lose(database, key, route))
@@ -277,3 +279,13 @@ def test_periodic_task_completes_only_payments_whose_order_exists(database: Data
         names["complete_paid_orders"](engine)
     assert replay(database, "paid") == (201, {"content-type": "application/json"}, b'{"id": 1}')
     assert [operation.route for operation in oncekey.list_unknown(engine)] == ["/payments", "/refunds"]
+
+
+@pytest.mark.parametrize("ages", [["3 days"], ["3 days", "0 days"]])
+def test_periodic_task_leaves_a_reused_key_to_an_operator(database: Database, engine: Engine, ages: list[str]) -> None:
+    database.execute("CREATE TABLE orders (operation_id uuid, created_at timestamptz, id serial)")
+    database.execute("INSERT INTO orders SELECT %s, now() - unnest(%s::interval[])", lose(database, "reused"), ages)
+    names: dict[str, Any] = {}
+    exec(samples(GUIDE, "In Python")[2], names)
+    names["complete_paid_orders"](engine)
+    assert len(oncekey.list_unknown(engine)) == 1
