@@ -7,13 +7,17 @@ import { request, SCAN_TIMEOUT_MS } from "/dashboard/api.js";
 import { byId, formValues } from "/dashboard/dom.js";
 import { formatCount, formatNumber } from "/dashboard/format.js";
 
+const UNDO_STEPS = "On a resumable route, first undo the operation's steps and payments, because the retry repeats them.";
+
 /** The effect of each action, shown before the user confirms it. */
 const EFFECTS = {
   completed: "Retries will receive this response. The operation will not execute again.",
   failed: "The next retry will execute the operation. If it already took effect, it will take effect twice. "
-    + "If you have refunded its payment, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order.",
+    + "If you have refunded its payment, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order. "
+    + UNDO_STEPS,
   purge: "Running operations are not purged. "
-    + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
+    + "The next request with a purged key will execute as a new operation, even if the first one took effect. "
+    + UNDO_STEPS,
 };
 
 const RESOLVE_TITLES = { unknown: "Resolve unknown outcome", "5xx": "Resolve recorded 5xx" };
