@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 from textwrap import indent
 
@@ -30,7 +31,7 @@ class Project:
         self.alembic("init", "--template", template, "migrations")
         self.edit("alembic.ini", r"sqlalchemy.url = .*", f"sqlalchemy.url = {url}")
         if follows_guide:
-            lines = indent(f"import oncekey\n{SAMPLES[template]}", "    ")
+            lines = indent(SAMPLES[template], "    ")
             self.edit("migrations/env.py", r".*with connectable.connect\(\)", rf"{lines}\g<0>")
 
     def edit(self, name: str, pattern: str, replacement: str) -> None:
@@ -43,9 +44,11 @@ class Project:
         self._head = name
 
     def alembic(self, *arguments: str, is_next_release: bool = False) -> str:
-        command = [sys.executable, "-m", *["next_release"] * is_next_release, "alembic", *arguments]
+        return self.python("-m", *["next_release"] * is_next_release, "alembic", *arguments)
+
+    def python(self, *arguments: str) -> str:
         environment = {**os.environ, "PYTHONPATH": f"{PACKAGE}{os.pathsep}{APPS}"}
-        return subprocess.check_output(command, cwd=self._directory, env=environment, text=True)
+        return subprocess.check_output([sys.executable, *arguments], cwd=self._directory, env=environment, text=True)
 
 
 def url_as(role: str, database: Database, scheme: str = "postgresql") -> str:
@@ -98,6 +101,57 @@ def test_blocked_upgrade_holds_no_lock_on_the_applications_table(
     upgrade.result()
     assert locks == (0 if follows_guide else 1)
     database.execute("SELECT entries.note, idempotency_keys.note FROM entries, oncekey.idempotency_keys")
+
+
+@pytest.mark.parametrize("template", ["generic", "async"])
+def test_only_an_upgrade_installs(tmp_path: Path, template: str) -> None:
+    """It calls the commands from Python, where Alembic has no command line to show."""
+    database = Database.create(install=False)
+    database.execute("DROP TABLE entries, children, taken, revoked")
+    project = Project(tmp_path, template, database.url(SCHEMES[template]), follows_guide=True)
+    project.edit(
+        "migrations/env.py", "target_metadata = None", "import sqlalchemy; target_metadata = sqlalchemy.MetaData()"
+    )
+    project.add_migration("first", "pass")
+    set_up = "from alembic import command, config; ini = config.Config('alembic.ini')"
+    others = [
+        "current(ini)",
+        "stamp(ini, 'head')",
+        "check(ini)",
+        "downgrade(ini, 'first')",
+        "revision(ini, None, True)",
+    ]
+    for commands, schemas in [(others, 0), (["upgrade(ini, 'head')"], 1)]:
+        project.python("-c", "; command.".join([set_up, *commands]))
+        assert database.count("pg_namespace WHERE nspname = 'oncekey'") == schemas
+
+
+def test_read_only_role_can_show_the_current_revision(database: Database, tmp_path: Path) -> None:
+    reader = f"{database.name}_reader"
+    database.execute(f"CREATE ROLE {reader} LOGIN; ALTER ROLE {reader} SET default_transaction_read_only = on")
+    project = Project(tmp_path, "generic", url_as(reader, database, SCHEMES["generic"]), follows_guide=True)
+    assert project.alembic("current") == ""
+
+
+@pytest.mark.parametrize("follows_advice", [True, False])
+def test_two_logins_can_migrate_as_one_role(
+    tmp_path: Path, capfd: pytest.CaptureFixture[str], follows_advice: bool
+) -> None:
+    database = Database.create(install=False)
+    app, first, second = (f"{database.name}_{name}" for name in ("app", "first", "second"))
+    database.execute(f"CREATE ROLE {app}; ALTER DATABASE {database.name} OWNER TO {app}")
+    (advice,) = re.findall(r"`(ALTER ROLE .*?)`", (DOCS / "upgrade.md").read_text())
+    for login in (first, second):
+        database.execute(f"CREATE ROLE {login} LOGIN IN ROLE {app}")
+        if follows_advice:
+            database.execute(advice.replace("app", app).replace("deployer", login))
+    project = Project(tmp_path, "generic", url_as(first, database, SCHEMES["generic"]), follows_guide=True)
+    project.edit("migrations/env.py", r"context.run_migrations\(", rf"context.execute('SET ROLE {app}'); \g<0>")
+    project.alembic("upgrade", "head")
+    project.edit("alembic.ini", first, second)
+    with nullcontext() if follows_advice else pytest.raises(subprocess.CalledProcessError):
+        project.alembic("upgrade", "head", is_next_release=True)
+    assert (f"belongs to the role {first}" in capfd.readouterr().err) != follows_advice
 
 
 @pytest.mark.parametrize(("template", "scheme"), [("generic", "sqlite"), ("async", "sqlite+aiosqlite")])
