@@ -47,3 +47,14 @@ async fn form_that_is_changed_after_going_back_gets_a_page() {
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
     assert!(status.success(), "{:?}", browser.stderr().all());
 }
+
+/// On Ubuntu, Playwright installs the browser. Its default is a headless shell, in which the test above would time out.
+#[test]
+fn playwright_starts_the_browser_that_can_go_back() {
+    let mut command = node().expect("Node.js is installed");
+    command.current_dir(PROGRAMS).args(["--eval", "require('../browser/launch.cjs')()"]);
+    // The directory does not exist, so the error names the program that would have started.
+    let output = command.env("PLAYWRIGHT_BROWSERS_PATH", "/missing").output().expect("start Node.js");
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains("/missing/chromium-"), "{error}");
+}
