@@ -13,8 +13,9 @@ use crate::config::{Sources, load_str};
 const CONFIG_FILE: &str = "/etc/oncekey/oncekey.toml";
 
 /// The tested files from which the guides print their Rust.
-const RUST_SOURCES: [&str; 4] = [
+const RUST_SOURCES: [&str; 5] = [
     "crates/oncekey/tests/it/guides.rs",
+    "crates/testkit/apps/graphile/src/main.rs",
     "crates/tower/tests/it/postgres/guide.rs",
     "examples/payment/src/api.rs",
     "examples/payment/src/payments.rs",
