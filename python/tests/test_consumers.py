@@ -20,7 +20,7 @@ from sessions import Base
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.exc import OperationalError
 from sqlalchemy.orm import Session, sessionmaker
-from test_guides import CONSUMERS, DOCS, samples
+from test_guides import CONSUMERS, DOCS, JOBS, samples
 
 import oncekey
 from oncekey.sqlalchemy import commit_or_flush
@@ -320,7 +320,7 @@ def test_webhooks_retry_queues_its_task_after_an_outage_of_the_broker(database: 
 
     sessions = sessionmaker(create_engine(database.url("postgresql+psycopg"), poolclass=NullPool))
     names: dict[str, Any] = {"oncekey": oncekey, "engine": sessions, "mark_as_paid": mark_as_paid, "bill": bill}
-    exec(samples(CONSUMERS, "Queue a task from a webhook")[0], names)
+    exec(samples(JOBS, "Queue a task from a webhook")[0], names)
     with pytest.raises(ConnectionError):
         names["handle_payment"](7, 1200)
     names["handle_payment"](7, 1200)

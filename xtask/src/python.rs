@@ -42,8 +42,9 @@ const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djang
 pub(crate) fn build() -> Result {
     tools::install_pgbouncer()?;
     thread::scope(|scope| -> Result {
-        // Node.js runs the book's fetch client.
-        let install = || tools::install_node().and_then(|_| tools::install_for_python());
+        // Node.js runs the book's fetch client, and Redis is Celery's broker.
+        let install =
+            || tools::install_node().and_then(|_| tools::install_redis()).and_then(|_| tools::install_for_python());
         let downloads = scope.spawn(move || install().map_err(|error| error.to_string()));
         let packages = ["--package", "oncekey-python", "--package", "oncekey-testkit"];
         run(cargo().args(["build", "--locked", "--lib", "--bins"]).args(packages))?;
@@ -136,6 +137,14 @@ pub(crate) fn test_wagtail() -> Result {
 pub(crate) fn test_addons() -> Result {
     let redis = tools::install_redis()?.join("bin/redis-server");
     run(pytest_with_requirements("addons")?.arg("tests/addons.py").env("ONCEKEYTEST_REDIS_PROGRAM", redis))
+}
+
+/// Runs every recipe for queueing a job through every fault, including the Rust recipe, which is outside the workspace.
+pub(crate) fn test_jobs() -> Result {
+    let application = root().join("crates/testkit/apps/graphile");
+    run(cargo().current_dir(&application).args(["fmt", "--check"]))?;
+    run(cargo().current_dir(&application).args(["build", "--locked", "--target-dir"]).arg(root().join("target/jobs")))?;
+    run(pytest_with_requirements("jobs")?.arg("tests/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
 }
 
 /// Returns a pytest command whose environment also has the packages of `requirements-NAME.txt`.

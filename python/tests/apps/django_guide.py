@@ -26,7 +26,6 @@ project: dict[str, Any] = {
         "django.contrib.auth.middleware.AuthenticationMiddleware",
     ],
 }
-project["INSTALLED_APPS"].append("procrastinate.contrib.django")
 guests_project = deepcopy(project)
 exec(settings_sample, {}, project)
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
@@ -38,8 +37,6 @@ call_command("migrate", verbosity=0)
 
 from django.contrib.auth.decorators import login_required  # noqa: E402
 from django.contrib.auth.models import Group, User  # noqa: E402
-from procrastinate.contrib.django import app as queue  # noqa: E402
-from procrastinate.contrib.django.models import ProcrastinateJob  # noqa: E402
 from rest_framework.serializers import ModelSerializer  # noqa: E402
 from rest_framework.viewsets import ModelViewSet  # noqa: E402
 
@@ -56,10 +53,6 @@ class Plain(ModelViewSet):
     """Only the settings protect it."""
 
     serializer_class = GroupSerializer
-
-
-@queue.task(name="send_receipt")
-def send_receipt(order_id: int) -> None: ...
 
 
 def save_order(db: Any, request: Any) -> int:
@@ -80,7 +73,7 @@ def graphql_view(request: Any) -> JsonResponse:
 views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
 views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
-views |= {"send_receipt": send_receipt, "carrier": Mock(), "bank": Mock(), "logger": Mock()}
+views |= {"carrier": Mock(), "bank": Mock(), "logger": Mock()}
 views |= {"graphql_view": graphql_view, "timedelta": timedelta, "ApiKey": Mock(), "bearer": Mock()}
 exec("\n".join(view_samples), views)
 urlpatterns = [
@@ -89,8 +82,7 @@ urlpatterns = [
     path("withdrawals", views["withdraw"]),
     path("submit", views["submit_order"]),
     path("shipments", views["ship"]),
-    path("orders", views["check_out"]),
-    path("plain-orders", views["create_order"]),
+    path("orders", views["create_order"]),
     path("orders/<order_id>/refund", views["refund"]),
     path("graphql", views["graphql"]),
     path("checkout/", Plain.as_view({"post": "create"})),
@@ -101,18 +93,10 @@ urlpatterns = [
 client = Client(raise_request_exception=False)
 client.force_login(User.objects.create(username="alice"))
 
-# If the record cannot be written, neither the order nor its job is committed.
-with connection.cursor() as cursor:
-    cursor.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT refuse CHECK (response_status IS NULL)")
-    assert client.post("/orders", {"name": "/orders"}, headers={"Idempotency-Key": "/orders"}).status_code == 500
-    assert (Group.objects.count(), ProcrastinateJob.objects.count()) == (0, 0)
-    cursor.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT refuse")
-
-for target in ("/api/orders", "/submit", "/orders", "/plain-orders", "/orders/1/refund"):
+for target in ("/api/orders", "/submit", "/orders", "/orders/1/refund"):
     for replayed in (None, "true"):
         response = client.post(target, {"name": target}, headers={"Idempotency-Key": target})
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
-assert [job.args for job in ProcrastinateJob.objects.all()] == [{"order_id": Group.objects.get(name="/orders").pk}]
 views["bank"].refund.assert_called_once_with("1")
 views["test_retry_is_replayed"](SimpleNamespace(client=client))
 
