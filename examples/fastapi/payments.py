@@ -39,12 +39,12 @@ class NewPayment(BaseModel):
 async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
 
-    # 1. Save the payment. A retry gets the same ID, so Stripe sees the same parameters.
-    payment_id = await operation.astep("save", db, save_payment, payment, account_id)
+    # 1. Save the payment. A retry gets the same ID and amount, so it charges what was saved.
+    payment_id, cents = await operation.astep("save", db, save_payment, payment, account_id)
 
     # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
     if await read_status(db, payment_id) != "paid":
-        intent = await charge(db, payment, payment_id, idempotency_key=operation.derive_key("charge"))
+        intent = await charge(db, payment_id, cents, payment.payment_method, operation.derive_key("charge"))
         if intent.status != "succeeded":
             # The customer or the bank has yet to act. The webhook will place the order.
             response.status_code = 202
@@ -54,13 +54,13 @@ async def pay(payment: NewPayment, account_id: Account, db: Db, response: Respon
     return {"payment_id": payment_id, "order_id": await place_order(db, payment_id)}
 
 
-async def charge(db: Db, payment: NewPayment, payment_id: UUID, idempotency_key: str) -> stripe.PaymentIntent:
+async def charge(db: Db, payment_id: UUID, cents: int, method: str, idempotency_key: str) -> stripe.PaymentIntent:
     try:
         intent = await provider.v1.payment_intents.create_async(
             {
-                "amount": payment.cents,
+                "amount": cents,
                 "currency": "eur",
-                "payment_method": payment.payment_method,
+                "payment_method": method,
                 "confirm": True,
                 "automatic_payment_methods": {"enabled": True, "allow_redirects": "never"},
                 "metadata": {"payment_id": str(payment_id)},
@@ -135,7 +135,7 @@ async def read_status(db: Db, payment_id: UUID) -> str | None:
         return await db.scalar(select(PaymentRow.status).filter_by(payment_id=payment_id))
 
 
-async def save_payment(db: Db, payment: NewPayment, account_id: str) -> UUID:
+async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UUID, int]:
     # The ID is random, because another application on the same Stripe account may have a payment 7 too.
     payment_id = uuid4()
     db.add(
@@ -147,7 +147,7 @@ async def save_payment(db: Db, payment: NewPayment, account_id: str) -> UUID:
             cents=payment.cents,
         )
     )
-    return payment_id
+    return payment_id, payment.cents
 
 
 async def save_order(db: Db, payment_id: UUID) -> str:

@@ -120,6 +120,12 @@ def test_guard_releases_a_key_only_before_the_work_has_begun(customer: Customer,
     assert (customer.post(flow), customer.moved_and_booked()) == (201, (100, 100))
 
 
+@pytest.mark.parametrize(("handler", "paid"), [("order_then_charge", 100), ("order_then_charge_the_current_amount", 1)])
+def test_retry_must_take_the_amount_from_the_step(customer: Customer, handler: str, paid: int) -> None:
+    assert customer.post(handler, stop="between 503") == 503
+    assert (customer.post(handler, cents="1"), customer.moved_and_booked()) == (201, (paid, 100))
+
+
 with_and_without_the_guide = pytest.mark.parametrize(
     ("handler", "paid_out"), [("debit_then_payout", 0), ("debit_then_payout_outside_a_step", 100)]
 )

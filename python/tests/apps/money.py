@@ -2,7 +2,7 @@
 
 Headers steer an attempt, because they may differ in a retry. `X-Stop: PLACE STATUS [OUTCOME]` ends the handler with
 that response `before`, `between` or `after` its two halves. With `X-Declines`, the bank declines a new transfer, and
-answers only when no test holds the advisory lock 1.
+answers only when no test holds the advisory lock 1. `X-Cents` stands for a cart, which the customer can edit.
 """
 
 import os
@@ -50,6 +50,11 @@ class Handlers:
         operation.step("credit", self.db, self.book)
 
     def order_then_charge(self, operation: oncekey.Operation) -> None:
+        cents = operation.step("order", self.db, self.book)
+        self.stop_at("between")
+        self.transfer(operation.derive_key("charge"), cents)
+
+    def order_then_charge_the_current_amount(self, operation: oncekey.Operation) -> None:
         operation.step("order", self.db, self.book)
         self.stop_at("between")
         self.transfer(operation.derive_key("charge"))
@@ -96,8 +101,9 @@ class Handlers:
         self.stop_at("after")
         raise StopError("402", "completed")
 
-    def book(self, db: object) -> None:
+    def book(self, db: object) -> int:
         self.execute(f"INSERT INTO ledger VALUES ('{self.account}', {self.cents})")
+        return self.cents
 
     def refund(self, db: object, payout_id: int) -> None:
         self.execute(f"INSERT INTO ledger VALUES ('{self.account}', {-self.cents})")
@@ -105,7 +111,7 @@ class Handlers:
     def pay_out(self, payout_id: int, idempotency_key: str) -> None:
         self.transfer(idempotency_key)
 
-    def transfer(self, key: str) -> Any:
+    def transfer(self, key: str, cents: int | None = None) -> Any:
         """Stands in for the bank, which remembers the keys of its transfers. Returns a transfer's ID and amount."""
         with psycopg.connect(DATABASE_URL, autocommit=True) as bank:
             if earlier := bank.execute("SELECT id, cents FROM transfers WHERE key = %s", [key]).fetchone():
@@ -114,4 +120,4 @@ class Handlers:
                 bank.execute("SELECT pg_advisory_xact_lock_shared(1)")
                 raise DeclinedError
             insert = "INSERT INTO transfers VALUES (%s, %s, %s) RETURNING id, cents"
-            return bank.execute(insert, [self.account, self.cents, key]).fetchone()
+            return bank.execute(insert, [self.account, cents or self.cents, key]).fetchone()
