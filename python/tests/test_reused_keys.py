@@ -5,7 +5,7 @@ from typing import Any
 
 import psycopg
 import pytest
-from harness import Database, Server, gunicorn, in_background, is_replay, unique, uvicorn, wait_until
+from harness import Database, Server, gunicorn, in_background, unique, uvicorn, wait_until
 from test_guides import DOCS, samples
 
 import oncekey
@@ -37,7 +37,6 @@ class Customer:
         headers = {"Idempotency-Key": self.key, "X-Account": self.key}
         headers |= {f"X-{name}": value for name, value in controls.items()}
         response = self.server.client.post(f"/{mode}/{handler}", headers=headers)
-        assert not is_replay(response)
         running = "SELECT 1 FROM oncekey.idempotency_keys WHERE idempotency_key = %s AND state = 'processing'"
         wait_until("the outcome", lambda: not self.execute(running).fetchone())
         return response.status_code
@@ -57,6 +56,10 @@ class Customer:
         if cause == "sweep":
             self.connection.execute("UPDATE oncekey.idempotency_steps SET check_at = now()")
             self.connection.execute("SELECT oncekey.sweep()")
+
+    def resolve(self, outcome: Any, status: int | None = None) -> None:
+        (operation,) = [each for each in oncekey.list_unknown(self.connection) if each.scope == self.key]
+        assert oncekey.resolve(self.connection, operation, outcome, status=status, reason="refunded")
 
     def undo_everything(self) -> None:
         """Refunds the transfers, whose keys the bank still remembers, and undoes the bookings."""
@@ -95,8 +98,7 @@ def test_key_that_is_reused_after_a_refund_pays_again(customer: Customer, flow: 
     elif ending == "released":
         assert customer.post(flow, stop="after 409 released") == 409
     else:
-        (operation,) = [each for each in oncekey.list_unknown(customer.connection) if each.scope == customer.key]
-        assert oncekey.resolve(customer.connection, operation, "failed", reason="refunded")
+        customer.resolve("failed")
     customer.undo_everything()
     if bank == "forgets":
         customer.make_bank_forget()
@@ -124,6 +126,21 @@ def test_guard_releases_a_key_only_before_the_work_has_begun(customer: Customer,
 def test_retry_must_take_the_amount_from_the_step(customer: Customer, handler: str, paid: int) -> None:
     assert customer.post(handler, stop="between 503") == 503
     assert (customer.post(handler, cents="1"), customer.moved_and_booked()) == (201, (paid, 100))
+
+
+@pytest.mark.parametrize(
+    ("precaution", "status", "paid_out"), [("resolve", 409, 0), ("wait", 504, 0), (None, 201, 100)]
+)
+def test_operator_must_stop_the_retries_before_a_refund(
+    customer: Customer, precaution: str | None, status: int, paid_out: int
+) -> None:
+    assert customer.post("debit_then_payout", stop="between 503") == 503
+    if precaution == "resolve":
+        customer.resolve("completed", status=409)
+    elif precaution == "wait":
+        customer.server.database.pass_time(customer.key, "23 hours")
+    customer.undo_everything()
+    assert (customer.post("debit_then_payout"), customer.moved_and_booked()) == (status, (paid_out, 0))
 
 
 with_and_without_the_guide = pytest.mark.parametrize(

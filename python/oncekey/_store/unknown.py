@@ -125,7 +125,8 @@ def resolve(
     use `completed` with a 4xx, because a retry could reuse the refunded payment and place an unpaid order.
 
     A resumable operation starts afresh after `failed`, with new steps and derived keys. So first undo its steps and
-    its calls to providers, or the retry repeats them.
+    its calls to providers, or the retry repeats them. Undo them only once `retry_window` has passed, or a retry skips
+    the undone steps and pays. To act sooner, use `completed` with a 4xx, and undo them if that returns True.
 
     It returns False if the operation has received another outcome or attempt since it was listed, or has expired.
 

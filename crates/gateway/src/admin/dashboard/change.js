@@ -7,7 +7,9 @@ import { request, SCAN_TIMEOUT_MS } from "/dashboard/api.js";
 import { byId, formValues } from "/dashboard/dom.js";
 import { formatCount, formatNumber } from "/dashboard/format.js";
 
-const UNDO_STEPS = "On a resumable route, first undo the operation's steps and payments, because the retry repeats them.";
+const UNDO_STEPS = "On a resumable route, first undo the operation's steps and payments, because the retry repeats them. "
+  + "Undo them only once retries have stopped running, by default after 23 hours, or a retry skips the undone steps and pays. "
+  + "To act sooner, resolve it as completed with a 4xx, and undo them afterwards.";
 
 /** The effect of each action, shown before the user confirms it. */
 const EFFECTS = {
