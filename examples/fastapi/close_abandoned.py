@@ -30,12 +30,13 @@ async def close_abandoned_checkouts() -> None:
 
 
 async def end_payment(db: Db, operation: oncekey.UnknownOperation) -> tuple[int, dict[str, str]]:
-    # A client that reuses its key gets the same operation ID. Raise if there are several payments, or one from before
-    # this operation's first attempt. We would otherwise report or cancel the payment of an earlier checkout.
+    # Raise if a payment may be from an earlier checkout with the same key, which had the same operation ID. That is so
+    # if there are several, or if Stripe has answered one that the last attempt did not save. We would otherwise report
+    # or cancel the wrong payment.
     async with db.begin():
         payment = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation.id)))).one_or_none()
-    if payment and payment.created_at < operation.started_at - RETRY_WINDOW:
-        raise LookupError(f"payment {payment.payment_id} is from an earlier use of the key")
+    if payment and payment.created_at < operation.started_at and (payment.intent_id or payment.status != "pending"):
+        raise LookupError(f"payment {payment.payment_id} may be from an earlier use of the key")
 
     if payment and payment.order_id:  # The webhook has placed the order.
         return 201, {"payment_id": str(payment.payment_id), "order_id": payment.order_id}

@@ -528,7 +528,7 @@ def close_abandoned_checkouts(server: Server, provider: Provider) -> None:
 def test_task_leaves_a_reused_key_to_an_operator(payment: Payment, has_saved_again: bool) -> None:
     database = payment.server.database
     payment.assert_paid_once(payment.post())
-    database.execute("UPDATE payments SET created_at = now() - interval '3 days' WHERE sku = %s", payment.key)
+    database.execute("UPDATE payments SET created_at = now() - interval '25 hours' WHERE sku = %s", payment.key)
     payment.provider.failure = stripe_error(503)
     assert problem(payment.retry_after("48 hours")) == (503, None)
     payment.provider.failure = None
@@ -558,6 +558,8 @@ def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: 
     waiting = abandon("pm_card_authenticationRequired", "24 hours")
     recent = abandon("pm_card_authenticationRequired", "23 hours 1 minute")
 
+    # An earlier attempt has saved this one.
+    server.database.execute("UPDATE payments SET created_at = now() - interval '25 hours' WHERE sku = %s", waiting.key)
     close_abandoned_checkouts(server, provider)
 
     ordered.assert_paid_once(ordered.post())
