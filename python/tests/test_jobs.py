@@ -214,6 +214,21 @@ def test_outbox_sends_a_new_receipt_before_any_that_has_failed(recipe: Recipe) -
         assert service.emails() == [healthy, held, newest, *failing]
 
 
+@recipes(outbox("django"), full=OUTBOXES)
+def test_outbox_keeps_a_job_after_its_last_attempt(recipe: Recipe) -> None:
+    with Service(recipe) as service, service.broker():
+        service.order("raises")
+        service.database.execute(f"UPDATE {recipe.jobs} SET attempts = 9")
+        with service.workers():
+            wait_until("the failure", service.failures)
+            assert service.database.count(f"{recipe.jobs} WHERE due_at > now() + '42 hours'") == 1
+            service.database.execute(f"UPDATE {recipe.jobs} SET due_at = now()")
+            for _ in range(2):  # A worker that took the row again would do so between these orders.
+                service.order()
+                service.wait_for_jobs(left=1)
+        assert service.failures() == 1
+
+
 def test_control_that_does_not_note_an_attempt_starves_the_next_job() -> None:
     with Service(outbox("django").changed("receipt.save()", "")) as service, service.broker():
         service.order("raises")
