@@ -15,8 +15,10 @@ import oncekey
 EVENTS = [
     ("checkout.session.completed", {"mode": "payment", "payment_status": "paid", "payment_intent": "pi_1"}),
     ("payment_intent.succeeded", {"id": "pi_1"}),
-    ("refund.created", {"id": "re_1", "payment_intent": "pi_1"}),
-    ("refund.created", {"id": "re_2", "payment_intent": "pi_1"}),
+    ("refund.created", {"id": "re_1", "payment_intent": "pi_1", "status": "succeeded"}),
+    ("refund.created", {"id": "re_2", "payment_intent": "pi_1", "status": "pending"}),
+    ("refund.updated", {"id": "re_2", "payment_intent": "pi_1", "status": "succeeded"}),
+    ("refund.created", {"id": "re_3", "payment_intent": "pi_1", "status": "pending"}),
     ("checkout.session.completed", {"mode": "payment", "payment_status": "unpaid", "payment_intent": "pi_2"}),
 ]
 
