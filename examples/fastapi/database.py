@@ -48,7 +48,7 @@ class PaymentRow(Base):
     created_at: Mapped[datetime] = mapped_column(DateTime(timezone=True), server_default=func.now())
     sku: Mapped[str] = mapped_column(Text)
     cents: Mapped[int]
-    status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid` or `declined`.
+    status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid`, `declined` or `cancelled`.
     intent_id: Mapped[str | None] = mapped_column(Text)  # The payment's ID at Stripe.
     order_id: Mapped[str | None] = mapped_column(Text)
 

@@ -104,7 +104,7 @@ async def receive_event(request: Request, stripe_signature: Annotated[str, Heade
         await mark_declined(db, payment_id)
 
 
-async def place_order(db: Db, payment_id: UUID) -> str:
+async def place_order(db: Db, payment_id: UUID) -> str | None:
     # The record must outlast Stripe's events, which can be resent for 30 days.
     return await oncekey.aonce(db, save_order, payment_id, scope="paid", key=payment_id, ttl=timedelta(days=60))
 
@@ -150,8 +150,11 @@ async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UU
     return payment_id, payment.cents
 
 
-async def save_order(db: Db, payment_id: UUID) -> str:
-    payment = await db.get_one(PaymentRow, payment_id)
+async def save_order(db: Db, payment_id: UUID) -> str | None:
+    # Place no order for a payment that an operator has cancelled. Stripe can deliver its success after the refund.
+    payment = await db.get_one(PaymentRow, payment_id, with_for_update=True)
+    if payment.status == "cancelled":
+        return None
     content = Order(items=[Item(sku=payment.sku, qty=1)], amount=Decimal(payment.cents) / 100, currency="EUR")
     order = OrderRow(account_id=payment.account_id, operation_id=payment.operation_id, content=content.to_json())
     db.add(order)

@@ -501,6 +501,14 @@ def test_event_from_elsewhere_is_acknowledged(payment: Payment, event_type: str,
     assert payment.server.database.count("orders") == orders
 
 
+def test_late_event_places_no_order_for_a_cancelled_payment(payment: Payment) -> None:
+    payment.lose_webhooks()
+    payment.crash_in_provider_call()
+    payment.server.database.execute("UPDATE payments SET status = 'cancelled' WHERE sku = %s", payment.key)
+    assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
+    assert payment.effects() == (["cancelled"], 1, 0)
+
+
 def test_forged_event_places_no_order(payment: Payment) -> None:
     payment.card = "pm_bank_debit"
     payment.post()

@@ -267,16 +267,16 @@ def test_guide_lists_and_resolves(database: Database, engine: Engine, capsys: py
 
 
 ORDERS = """CREATE TABLE orders (
-    operation_id uuid, created_at timestamptz DEFAULT clock_timestamp(), is_paid boolean DEFAULT true, id serial
+    operation_id uuid, created_at timestamptz DEFAULT clock_timestamp(), is_finished boolean DEFAULT true, id serial
 )"""
 
 
-def test_periodic_task_completes_only_payments_whose_order_is_paid(database: Database, engine: Engine) -> None:
+def test_periodic_task_completes_only_payments_whose_order_is_finished(database: Database, engine: Engine) -> None:
     database.execute(ORDERS)
     lose(database, "no-order")
     for key, route in [("paid", "/payments"), ("refund", "/refunds")]:
         database.execute("INSERT INTO orders (operation_id) VALUES (%s)", lose(database, key, route))
-    database.execute("INSERT INTO orders (operation_id, is_paid) VALUES (%s, false)", lose(database, "unpaid"))
+    database.execute("INSERT INTO orders (operation_id, is_finished) VALUES (%s, false)", lose(database, "unpaid"))
     names: dict[str, Any] = {}
     exec(samples(GUIDE, "In Python")[2], names)
     for _ in range(2):
