@@ -151,10 +151,10 @@ async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UU
 
 
 async def save_order(db: Db, payment_id: UUID) -> str | None:
-    # Place no order for a payment that an operator has cancelled. Stripe can deliver its success after the refund.
+    # Leave a payment alone if an operator has finished or cancelled it. Stripe can deliver its success days later.
     payment = await db.get_one(PaymentRow, payment_id, with_for_update=True)
-    if payment.status == "cancelled":
-        return None
+    if payment.status in ("paid", "cancelled"):
+        return payment.order_id
     content = Order(items=[Item(sku=payment.sku, qty=1)], amount=Decimal(payment.cents) / 100, currency="EUR")
     order = OrderRow(account_id=payment.account_id, operation_id=payment.operation_id, content=content.to_json())
     db.add(order)

@@ -480,6 +480,8 @@ def test_repeated_events_in_any_order_place_one_order(payment: Payment, events: 
 @pytest.mark.parametrize(("age", "orders"), [("30 days", 1), ("61 days", 2)])
 def test_resent_event_places_no_order_until_the_record_expires(payment: Payment, age: str, orders: int) -> None:
     payment.server.database.pass_time(payment.post().json()["payment_id"], age)
+    # Reset the status, which would also prevent a second order.
+    payment.server.database.execute("UPDATE payments SET status = 'pending' WHERE sku = %s", payment.key)
     assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
     assert len(payment.orders()) == orders
 
@@ -501,12 +503,13 @@ def test_event_from_elsewhere_is_acknowledged(payment: Payment, event_type: str,
     assert payment.server.database.count("orders") == orders
 
 
-def test_late_event_places_no_order_for_a_cancelled_payment(payment: Payment) -> None:
+@pytest.mark.parametrize("status", ["paid", "cancelled"])
+def test_late_event_places_no_order_after_an_operator_has_acted(payment: Payment, status: str) -> None:
     payment.lose_webhooks()
     payment.crash_in_provider_call()
-    payment.server.database.execute("UPDATE payments SET status = 'cancelled' WHERE sku = %s", payment.key)
+    payment.server.database.execute("UPDATE payments SET status = %s WHERE sku = %s", status, payment.key)
     assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
-    assert payment.effects() == (["cancelled"], 1, 0)
+    assert payment.effects() == ([status], 1, 0)
 
 
 def test_forged_event_places_no_order(payment: Payment) -> None:
