@@ -227,7 +227,7 @@ pub(crate) fn encrypted() -> Fixture {
 }
 
 /// Makes a backslash an escape character in every string literal, as some old applications need.
-pub(crate) async fn disable_standard_strings(database: &str) {
+async fn disable_standard_strings(database: &str) {
     let sql = format!("ALTER DATABASE {database} SET standard_conforming_strings = off");
     POSTGRES_15.execute(database, &sql).await.expect(&sql);
 }

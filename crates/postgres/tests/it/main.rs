@@ -15,7 +15,6 @@ mod stalls;
 mod standbys;
 mod tls;
 mod transitions;
-mod upgrade_locks;
 
 mod postgres_15 {
     use crate::fixture::direct_15;

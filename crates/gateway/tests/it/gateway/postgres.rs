@@ -124,7 +124,7 @@ async fn new_connections_use_rotated_password() {
 fn shipped_schema_is_what_migrate_prints() {
     let command = ["migrate", "--print-sql", "--store", "postgres://localhost/shop"];
     let is_current = stdout(&run(&command)) == oncekey_testkit::docs::read("sql/oncekey.sql");
-    assert!(is_current, "the file is out of date; run `cargo run -- {} > sql/oncekey.sql`", command.join(" "));
+    assert!(is_current, "the output differs from sql/oncekey.sql; see sql/README.md if that file is out of date");
 }
 
 #[tokio::test]

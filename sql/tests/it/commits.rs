@@ -1,13 +1,9 @@
 //! What a transaction that holds a claim can commit, and when its key is free again.
 
 use oncekey_testkit::wait_until;
-use tokio_postgres::error::SqlState;
 
-use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
-use crate::fixture::SqlClient;
-
-const NO_OUTCOME: &SqlState = &SqlState::INVALID_TRANSACTION_TERMINATION;
-const STALE_CLAIM: &SqlState = &SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE;
+use crate::calls::{NO_OUTCOME, STALE_CLAIM, claim_call, complete};
+use crate::fixture::{ISOLATION_LEVELS, Shop, SqlClient, targets};
 
 async fn wait_until_free(db: &SqlClient, key: &str) {
     let is_free = async || {
@@ -21,7 +17,7 @@ async fn wait_until_free(db: &SqlClient, key: &str) {
 
 #[tokio::test]
 async fn claim_without_an_outcome_cannot_commit() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         let error = db.assert_error(&format!("SELECT {}", claim_call("k", "order")), NO_OUTCOME).await;
@@ -50,7 +46,7 @@ async fn claim_without_an_outcome_cannot_commit() {
 
 #[tokio::test]
 async fn rollback_and_lost_connection_free_the_key() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (first, second) = (shop.connect().await, shop.connect().await);
         first.begin("READ COMMITTED").await;
@@ -79,7 +75,7 @@ async fn rollback_and_lost_connection_free_the_key() {
 
 #[tokio::test]
 async fn released_claim_commits_without_a_record() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         for isolation in ISOLATION_LEVELS {
@@ -94,7 +90,7 @@ async fn released_claim_commits_without_a_record() {
 
 #[tokio::test]
 async fn claim_has_one_outcome_in_its_own_transaction() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (db, other) = (shop.connect().await, shop.connect().await);
         let calls = |claim: &str| [complete(claim), format!("SELECT oncekey.release({claim})")];
@@ -118,7 +114,7 @@ async fn claim_has_one_outcome_in_its_own_transaction() {
 
 #[tokio::test]
 async fn transaction_gets_safe_settings() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         let idle_timeout = "current_setting('idle_in_transaction_session_timeout')";
@@ -137,7 +133,7 @@ async fn transaction_gets_safe_settings() {
 
 #[tokio::test]
 async fn frozen_client_loses_its_key_after_the_idle_timeout() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (frozen, retry) = (shop.connect().await, shop.connect().await);
         let call = "oncekey.claim('acc-1', 'k', sha256('order'), idle_timeout => '50 ms')";

@@ -3,13 +3,9 @@
 //! The tests read the functions from the catalog, so they cover those that are added later. As a control, they
 //! add an unsafe function, and must catch it.
 
-use oncekey_postgres::migrate;
 use tokio_postgres::error::SqlState;
 
-use super::Shop;
-use crate::fixture::{SqlClient, Target, options};
-
-const SERVERS: [Target; 2] = [Target::Postgres15, Target::Postgres18];
+use crate::fixture::{Shop, SqlClient, Target, script, unpooled_targets};
 
 const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'oncekey'::regnamespace";
 const IS_PLPGSQL: &str = "prolang = (SELECT oid FROM pg_language WHERE lanname = 'plpgsql')";
@@ -29,13 +25,13 @@ struct Attacker(SqlClient);
 
 impl Attacker {
     async fn log_in(shop: &Shop, name: &str) -> Self {
-        let role = format!("{}_{name}", shop.database.name);
+        let role = format!("{}_{name}", shop.name);
         let grants = format!(
             "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA oncekey TO {role};
              GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}; GRANT INSERT ON orders TO {role}"
         );
         shop.connect().await.execute(&grants).await;
-        let db = SqlClient::connect_to(&shop.url.replace("//postgres@", &format!("//{role}@"))).await;
+        let db = SqlClient::connect(&shop.url.replace("//postgres@", &format!("//{role}@"))).await;
         db.assert(&format!("session_user = '{role}'")).await;
         db.execute(SPY).await;
         Self(db)
@@ -84,7 +80,7 @@ async fn escalates_through_types(shop: &Shop, name: &str, preparation: &[String]
 
 #[tokio::test]
 async fn temporary_type_does_not_run_as_the_owner() {
-    for server in SERVERS {
+    for server in unpooled_targets() {
         let shop = Shop::open(server).await;
         let owner = shop.connect().await;
         assert!(!escalates_through_types(&shop, "calls", &calls(&owner).await).await);
@@ -117,7 +113,7 @@ async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path() {
         'default', '1 minute')";
     const RECORD: &str = "SELECT oncekey._record(oncekey._operation_id('default', 'acc-1', 'key'), 201, '', 'order', \
         'acc-1', 'key', sha256('order'), '', '', '', 'v3', 'default', '1 hour')";
-    for server in SERVERS {
+    for server in unpooled_targets() {
         let shop = Shop::open(server).await;
         let Attacker(attacker) = Attacker::log_in(&shop, "reserves").await;
         for statement in [RESERVE, &format!("DECLARE oncekey_reservation CURSOR FOR SELECT; {RECORD}")] {
@@ -139,7 +135,7 @@ async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path() {
 /// hidden behind an undefined one, so a function fails to compile if any of its variables depends on the search path.
 #[tokio::test]
 async fn no_variable_takes_its_type_from_the_search_path() {
-    for server in SERVERS {
+    for server in unpooled_targets() {
         let shop = Shop::open(server).await;
         let owner = shop.connect().await;
         let body = "BEGIN IF false THEN DECLARE ids uuid[]; BEGIN END; END IF; END";
@@ -169,7 +165,7 @@ async fn cached_plan_of_a_helper_does_not_run_as_the_owner() {
         CREATE DOMAIN pg_temp.uuid AS pg_catalog.uuid CHECK (pg_temp.reenter() AND pg_temp.spy());
         SELECT oncekey._operation_id('a', 'b', 'c');
         SELECT oncekey.claim('acc-1', 'key', sha256(''), lease => '1 minute')";
-    for server in SERVERS {
+    for server in unpooled_targets() {
         let shop = Shop::open(server).await;
         let (owner, attacker) = (shop.connect().await, Attacker::log_in(&shop, "plans").await);
         attacker.0.execute(ATTACK).await;
@@ -213,7 +209,7 @@ async fn escalates_through_triggers(shop: &Shop, name: &str) -> bool {
 
 #[tokio::test]
 async fn trigger_on_another_table_does_not_run_as_the_owner() {
-    for server in SERVERS {
+    for server in unpooled_targets() {
         let shop = Shop::open(server).await;
         let owner = shop.connect().await;
         owner.commit_order("key").await;
@@ -249,9 +245,36 @@ async fn default_privileges_do_not_let_a_cascade_run_as_the_owner() {
     let owner = shop.connect().await;
     owner.execute("DROP SCHEMA oncekey CASCADE; GRANT CREATE ON SCHEMA public TO PUBLIC").await;
     owner.execute("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
-    migrate(&options(&shop.url)).await.expect("migrated");
+    owner.execute(&script()).await;
     assert!(!escalates_through_foreign_key(&shop, "cascades").await);
 
     owner.execute("GRANT REFERENCES ON oncekey.idempotency_keys TO PUBLIC").await;
     assert!(escalates_through_foreign_key(&shop, "control").await);
+}
+
+/// A role that may create functions later must not get our functions to call them.
+#[tokio::test]
+async fn overloads_are_never_called() {
+    // Overload each parameter of each helper with `text`, which PostgreSQL prefers for a literal without a type.
+    const OVERLOAD_HELPERS: &str = "DO $$ BEGIN EXECUTE (
+        SELECT string_agg(format(
+            'CREATE FUNCTION oncekey.%I(%s) RETURNS boolean RETURN 1 / 0 = 1',
+            proname, array_to_string(types[:n - 1] || 'text'::regtype || types[n + 1:], ', ')
+        ), ';')
+        FROM pg_proc, CAST(proargtypes AS regtype[]) AS types, generate_subscripts(types, 1) AS n
+        WHERE pronamespace = 'oncekey'::regnamespace AND NOT prosecdef AND types[n] <> 'text'::regtype
+    ); END $$";
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute(OVERLOAD_HELPERS).await;
+    let control = db.client.batch_execute("SELECT oncekey._limit_idle_time('1 hour')").await;
+    assert_eq!(control.expect_err("the overload is called").code(), Some(&SqlState::DIVISION_BY_ZERO));
+
+    let claim_or_replay =
+        "_claim_or_replay('a', 'a', sha256(''), '1h', 'a', '', '', '', 'v3', '1h', '1h', gen_random_uuid(), '1h')";
+    assert_eq!(db.count(&format!("SELECT count(*) WHERE oncekey.{claim_or_replay} <> ''")).await, 1);
+    for (key, end) in [("b", "complete(claim, 200, '{}', '')"), ("c", "finish(claim, 'completed', 200)")] {
+        let call = format!("SELECT count(*) FROM oncekey.claim('a', '{key}', sha256('')) WHERE oncekey.{end}");
+        assert_eq!(db.count(&call).await, 1);
+    }
 }

@@ -1,11 +1,11 @@
-//! Valid and invalid arguments, and how responses and operation IDs are encoded.
+//! Valid and invalid arguments, and how operation IDs are derived.
 
 use oncekey_core::{Identity, Key, Scope, sql};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
-use super::{Shop, TARGETS, claim_call};
-use crate::fixture::{SqlClient, Target};
+use crate::calls::claim_call;
+use crate::fixture::{Shop, SqlClient, Target, targets};
 
 /// The arguments of a function: each one's name, a valid value and invalid values. Null is always invalid.
 type Arguments<'a> = [(&'a str, &'a str, &'a [&'a str])];
@@ -51,7 +51,7 @@ async fn assert_rejections_with(db: &SqlClient, function: &str, fixed: &str, arg
 
 #[tokio::test]
 async fn invalid_argument_is_named() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         db.execute("BEGIN").await;
@@ -186,39 +186,8 @@ async fn invalid_argument_of_an_operator_is_named() {
 }
 
 #[tokio::test]
-async fn text_body_is_stored_as_utf8() {
-    for target in TARGETS {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let bodies = ["", r#"{"name": "it's \"quoted\""}"#, r#"{"user": "DOMAIN\\user"}"#, r"\x00ff", "Zoë 東京 🎉\n"];
-        for (index, body) in bodies.into_iter().enumerate() {
-            let call = claim_call(&index.to_string(), "order");
-            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{{}}', $1) FROM {call}");
-            db.client.query_typed(&complete, &[(&body, Type::TEXT)]).await.expect(body);
-            assert_eq!(db.row(&format!("SELECT body FROM {call}")).await.get::<_, &[u8]>(0), body.as_bytes());
-        }
-    }
-}
-
-#[tokio::test]
-async fn replay_has_the_recorded_headers_and_bytes() {
-    for target in TARGETS {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let headers =
-            r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
-        let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
-        for (status, body) in [(402, r"\x00ff"), (204, "")] {
-            let call = claim_call(&status.to_string(), "order");
-            db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
-            db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
-        }
-    }
-}
-
-#[tokio::test]
 async fn operation_id_is_the_same_as_in_rust() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         db.execute("BEGIN").await;

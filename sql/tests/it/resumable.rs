@@ -1,15 +1,12 @@
 //! Resumable operations, which any of their attempts can complete.
 
-use oncekey_store::{ActionResult, Resolution};
-use oncekey_testkit::store::{Actions as _, samples};
+use tokio_postgres::error::SqlState;
 
-use super::leases::{FIRST, SECOND, lease_call, only_id, operation_id, resumable_call, resume_call};
-use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call};
-use crate::fixture::{Target, open_with_server_clock};
-
-pub(super) fn complete_any_attempt_call(key: &str, first_token: &str, body: &str) -> String {
-    format!("oncekey._complete_any_attempt({}, {first_token}, 201, '', '{body}')", operation_id(key))
-}
+use crate::calls::{
+    FIRST, SECOND, abandon_call, claim_call, complete, complete_any_attempt_call, lease_call, resumable_call,
+    resume_call,
+};
+use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
 
 #[tokio::test]
 async fn every_attempt_learns_the_first_token() {
@@ -45,7 +42,7 @@ async fn at_most_once_operation_is_never_resumed() {
 
 #[tokio::test]
 async fn first_success_of_any_attempt_completes_the_operation() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         for (index, isolation) in ISOLATION_LEVELS.into_iter().enumerate() {
@@ -97,32 +94,70 @@ async fn late_success_never_changes_a_later_use_of_the_key() {
 }
 
 #[tokio::test]
+async fn resume_needs_an_unknown_record_within_the_window() {
+    for target in targets() {
+        let shop = Shop::open(target).await;
+        let (db, rival) = (shop.connect().await, shop.connect().await);
+        for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
+            let call = resume_call(key, SECOND);
+            db.assert_result(&call, "in_progress").await;
+            db.granted(&resumable_call(key, FIRST)).await;
+            db.assert_result(&call, "in_progress").await;
+            db.pass(key, "22 hours").await;
+            db.assert_result(&call.replace("'order'", "'another order'"), "in_progress").await;
+            db.assert_result(&resume_call(key, "retry_window => '21 hours'"), "unknown").await;
+
+            db.begin(isolation).await;
+            db.granted(&call).await;
+            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
+            db.execute("COMMIT").await;
+            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
+            db.assert_record(key, "(attempts, cause) = (2, 'owner lost')").await;
+
+            // The window starts with the first attempt, not with the latest.
+            db.pass(key, "1 hour").await;
+            db.assert_result(&resume_call(key, "gen_random_uuid()"), "unknown").await;
+            db.granted(&resume_call(key, "retry_window => '24 hours'")).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn stale_snapshot_never_resumes_a_completed_operation() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let (holder, late) = (shop.connect().await, shop.connect().await);
+    for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
+        let claim = holder.lose_resumable(key).await;
+        late.begin(isolation).await;
+        assert_eq!(late.claim(key).await, "unknown");
+        holder.execute(&complete(&claim)).await;
+        let call = resume_call(key, SECOND);
+        if isolation == "READ COMMITTED" {
+            late.assert_result(&call, "in_progress").await;
+        } else {
+            late.assert_error(&format!("SELECT {call}"), &SqlState::T_R_SERIALIZATION_FAILURE).await;
+        }
+        late.execute("ROLLBACK").await;
+    }
+}
+
+#[tokio::test]
 async fn no_attempt_changes_a_resolved_operation() {
     let shop = Shop::open(Target::Postgres15).await;
-    let (db, store) = (shop.connect().await, open_with_server_clock(&shop.url).await);
-    let completed = Resolution::Completed { response: samples::response("resolved"), token: samples::token() };
-    for (resolution, arguments) in
-        [(Resolution::Failed, "'failed', 'no order', 'ada'"), (completed, "'completed', 'order exists', 'ada', 201")]
-    {
-        for resolver in ["store", "sql"] {
-            let claim = db.lose_resumable("k").await;
-            if resolver == "store" {
-                assert_eq!(store.resolve(only_id(&store).await, resolution.clone()).await.unwrap(), ActionResult::Done);
-            } else {
-                db.assert(&format!("oncekey.resolve(operation_id, claim_no, {arguments}) FROM oncekey.list_unknown()"))
-                    .await;
-            }
-            let record = async || db.row("SELECT k::text FROM oncekey.idempotency_keys AS k").await.get::<_, String>(0);
-            let resolved = record().await;
+    let db = shop.connect().await;
+    for arguments in ["'failed', 'no order', 'ada'", "'completed', 'order exists', 'ada', 201"] {
+        let claim = db.lose_resumable("k").await;
+        db.assert(&format!("oncekey.resolve(operation_id, claim_no, {arguments}) FROM oncekey.list_unknown()")).await;
+        let record = async || db.row("SELECT k::text FROM oncekey.idempotency_keys AS k").await.get::<_, String>(0);
+        let resolved = record().await;
 
-            db.assert(&format!("NOT {}", complete_any_attempt_call("k", FIRST, "late"))).await;
-            for outcome in ["'completed', 201, '{}', 'late'", "'unknown'", "'released'"] {
-                db.assert(&format!("NOT oncekey.finish({claim}, {outcome})")).await;
-            }
-            db.execute(&format!("SELECT oncekey._abandon({}, {FIRST})", operation_id("k"))).await;
-            db.assert_result(&resume_call("k", SECOND), "in_progress").await;
-            assert_eq!(record().await, resolved, "{resolver}: {arguments}");
-            db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_abandoned").await;
+        db.assert(&format!("NOT {}", complete_any_attempt_call("k", FIRST, "late"))).await;
+        for outcome in ["'completed', 201, '{}', 'late'", "'unknown'", "'released'"] {
+            db.assert(&format!("NOT oncekey.finish({claim}, {outcome})")).await;
         }
+        db.assert(&abandon_call("k", FIRST)).await;
+        db.assert_result(&resume_call("k", SECOND), "in_progress").await;
+        assert_eq!(record().await, resolved, "{arguments}");
+        db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_abandoned").await;
     }
 }

@@ -2,8 +2,7 @@
 
 use oncekey_testkit::docs;
 
-use super::Shop;
-use crate::fixture::{SqlClient, Target};
+use crate::fixture::{Shop, SqlClient, Target};
 
 /// Handles a delivery of the tenant's event `evt-1`, and returns the result of its claim. The transaction stays open.
 async fn deliver(db: &SqlClient, tenant: &str) -> String {

@@ -3,14 +3,14 @@
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 
-use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
-use crate::fixture::Target;
+use crate::calls::{claim_call, complete};
+use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
 
 const NO_RESPONSE: &str = "num_nonnulls(status, headers, body) = 0";
 
 #[tokio::test]
 async fn result_depends_on_the_record_and_the_fingerprint() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (first, second) = (shop.connect().await, shop.connect().await);
         for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
@@ -40,7 +40,7 @@ async fn result_depends_on_the_record_and_the_fingerprint() {
 
 #[tokio::test]
 async fn scopes_and_namespaces_have_their_own_keys() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (first, second) = (shop.connect().await, shop.connect().await);
         first.begin("READ COMMITTED").await;
@@ -59,7 +59,7 @@ async fn scopes_and_namespaces_have_their_own_keys() {
 
 #[tokio::test]
 async fn replay_takes_no_lock_and_writes_nothing() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (db, other) = (shop.connect().await, shop.connect().await);
         db.commit_order("k").await;
@@ -80,7 +80,7 @@ async fn replay_takes_no_lock_and_writes_nothing() {
 
 #[tokio::test]
 async fn expired_record_counts_as_absent() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (first, second) = (shop.connect().await, shop.connect().await);
         first.commit_order("k").await;
@@ -113,7 +113,7 @@ async fn record_lasts_for_its_ttl_after_slow_work() {
 
 #[tokio::test]
 async fn claim_and_sweep_do_not_wait_for_each_other() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (db, sweeper) = (shop.connect().await, shop.connect().await);
         for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
@@ -137,7 +137,7 @@ async fn claim_and_sweep_do_not_wait_for_each_other() {
 
 #[tokio::test]
 async fn stale_snapshot_never_claims_a_completed_key() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (first, late) = (shop.connect().await, shop.connect().await);
         for (isolation, expected) in ISOLATION_LEVELS.into_iter().zip(["completed", "in_progress", "in_progress"]) {
@@ -160,7 +160,7 @@ async fn stale_snapshot_never_claims_a_completed_key() {
 #[tokio::test]
 async fn concurrent_duplicates_commit_once() {
     const KEYS: u32 = 20;
-    for target in TARGETS {
+    for target in targets() {
         for isolation in ISOLATION_LEVELS {
             let shop = Shop::open(target).await;
             let mut clients = JoinSet::new();

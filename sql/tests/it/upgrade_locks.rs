@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use oncekey_core::sql::{Schema, Upgrade, VERSION};
-use oncekey_testkit::Release;
-use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{PostgresServer, Release};
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 use tokio_util::sync::CancellationToken;
 
-use crate::fixture::{SqlClient, migrated, start_server};
+use crate::fixture::{Shop, SqlClient, Target, installed_database};
 
 const INSTALLED_VERSION: &str = "SELECT version::bigint FROM oncekey.oncekey_schema";
 
@@ -30,23 +29,23 @@ fn request(duration: Duration) -> String {
 
 #[tokio::test]
 async fn upgrade_gets_its_lock_among_overlapping_handlers() {
-    let database = migrated(&POSTGRES_15).await;
-    let (mut clients, stop) = (JoinSet::new(), CancellationToken::new());
+    let shop = Shop::open(Target::Postgres15).await;
+    let (mut clients, done) = (JoinSet::new(), CancellationToken::new());
     for number in 0..10 {
         // Give each client another duration, so that their transactions do not end together.
         let request = request(Duration::from_millis(500 + 23 * number));
-        let (client, stop) = (SqlClient::connect(&database).await, stop.clone());
+        let (client, done) = (shop.connect().await, done.clone());
         clients.spawn(async move {
-            while !stop.is_cancelled() {
+            while !done.is_cancelled() {
                 client.execute(&request).await;
             }
             client.execute(&request).await;
         });
     }
-    let installer = SqlClient::connect(&database).await;
-    installer.wait_for_count("SELECT least(count(*), 30) FROM oncekey.idempotency_keys", 30).await;
+    let installer = shop.connect().await;
+    installer.wait_for("count(*) >= 30 FROM oncekey.idempotency_keys").await;
     installer.execute(&next_release()).await;
-    stop.cancel();
+    done.cancel();
     clients.join_all().await;
     assert_eq!(installer.count(INSTALLED_VERSION).await, i64::from(VERSION) + 1);
 }
@@ -54,8 +53,8 @@ async fn upgrade_gets_its_lock_among_overlapping_handlers() {
 /// Autovacuum yields only to a statement that has waited for `deadlock_timeout`, which is one second.
 #[tokio::test]
 async fn upgrade_gets_its_lock_from_autovacuum() {
-    let server = start_server(Release::V15, "autovacuum_naptime = 1s\n");
-    let db = SqlClient::connect_to(&server.url(&migrated(&server).await)).await;
+    let server = PostgresServer::start_with(Release::V15, "autovacuum_naptime = 1s", &[]).unwrap();
+    let db = SqlClient::connect(&server.url(&installed_database(&server).await)).await;
     db.execute(&request(Duration::ZERO)).await;
     // Copy that record into thousands of pages, and make autovacuum pause after each.
     db.execute(
@@ -66,15 +65,16 @@ async fn upgrade_gets_its_lock_from_autovacuum() {
          SELECT pg_stat_force_next_flush()",
     )
     .await;
-    db.wait_for_session("query ~ '^autovacuum: .*idempotency_keys' AND wait_event = 'VacuumDelay'").await;
+    let is_vacuuming = "query ~ '^autovacuum: .*idempotency_keys' AND wait_event = 'VacuumDelay'";
+    db.wait_for(&format!("EXISTS (SELECT FROM pg_stat_activity WHERE {is_vacuuming})")).await;
     db.execute(&next_release()).await;
     assert_eq!(db.count(INSTALLED_VERSION).await, i64::from(VERSION) + 1);
 }
 
 #[tokio::test]
 async fn upgrade_that_never_gets_its_lock_changes_nothing_and_can_be_repeated() {
-    let database = migrated(&POSTGRES_15).await;
-    let (installer, blocker) = (SqlClient::connect(&database).await, SqlClient::connect(&database).await);
+    let shop = Shop::open(Target::Postgres15).await;
+    let (installer, blocker) = (shop.connect().await, shop.connect().await);
     blocker.execute(&format!("BEGIN; {}", request(Duration::ZERO))).await;
 
     let without_waits = next_release().replace("200 * attempt", "1").replace("pg_sleep(1)", "pg_sleep(0)");

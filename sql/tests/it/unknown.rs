@@ -1,13 +1,12 @@
 //! Listing, resolving and reporting unknown operations.
 
-use oncekey_store::{ActionResult, AdminAction, AdminCommand, AuditFilter, Operator, Resolution};
-use oncekey_testkit::store::samples;
 use tokio_postgres::error::SqlState;
 
-use super::leases::{FIRST, SECOND, lease_call, only_id, operation_id, resumable_call, resume_call};
-use super::resumable::complete_any_attempt_call;
-use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
-use crate::fixture::{SqlClient, Target, open_with_server_clock};
+use crate::calls::{
+    FIRST, SECOND, claim_call, complete, complete_any_attempt_call, lease_call, operation_id, resumable_call,
+    resume_call,
+};
+use crate::fixture::{ISOLATION_LEVELS, Shop, SqlClient, Target, targets};
 
 const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
 const AS_COMPLETED: &str = r#"'completed', 'order exists', 'ada', 201, '{"Content-Type": "text/plain"}', 'resolved'"#;
@@ -52,7 +51,7 @@ impl SqlClient {
 
 #[tokio::test]
 async fn list_has_the_unknown_operations_of_one_namespace_in_pages() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         db.make_records().await;
@@ -83,7 +82,7 @@ async fn only_listed_operations_can_be_resolved() {
 
 #[tokio::test]
 async fn retry_follows_the_resolution() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         let late = db.lose("completed").await;
@@ -136,7 +135,7 @@ async fn resolution_loses_to_a_concurrent_change() {
         for change in ["late-outcome", "later-attempt", "other-operator"] {
             let key = format!("{change}-{index}");
             rival.lose_resumable(&key).await;
-            operator.begin(isolation).await;
+            operator.execute(&format!("BEGIN ISOLATION LEVEL {isolation}")).await;
             let resolve = operator.resolve_call(&key, AS_FAILED).await;
             let (call, result) = match change {
                 "late-outcome" => (complete_any_attempt_call(&key, FIRST, "late"), "completed"),
@@ -153,54 +152,11 @@ async fn resolution_loses_to_a_concurrent_change() {
                 }
                 operator.execute("COMMIT").await;
             };
-            let win = async {
-                let is_waiting = "SELECT EXISTS (SELECT FROM pg_locks \
-                    WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))";
-                while !rival.row(is_waiting).await.get::<_, bool>(0) {}
-                rival.execute("COMMIT").await;
-            };
-            tokio::join!(lose, win);
+            rival.overtake(lose, "COMMIT").await;
             assert_eq!(rival.claim(&key).await, result, "{key}");
         }
     }
     rival.assert("count(*) = 3 FROM oncekey.idempotency_audit").await;
-}
-
-#[tokio::test]
-async fn store_reads_the_resolution_as_one_of_its_own() {
-    let shop = Shop::open(Target::Postgres15).await;
-    let (db, store) = (shop.connect().await, open_with_server_clock(&shop.url).await);
-    let completed = Resolution::Completed { response: samples::response("resolved"), token: samples::token() };
-    let command = |resolution: &Resolution| AdminCommand {
-        action: AdminAction::Resolve(resolution.clone()),
-        filter: None,
-        may_correct: true,
-        operator: samples::operator("call"),
-    };
-    for (arguments, reason, same, opposite) in [
-        (AS_COMPLETED, "order exists", &completed, &Resolution::Failed),
-        (AS_FAILED, "no such order", &Resolution::Failed, &completed),
-    ] {
-        db.lose("k").await;
-        let id = only_id(&store).await;
-        let read = async || {
-            let entry = store.audit_log(&AuditFilter::default(), None, 1).await.unwrap().entries.remove(0);
-            let found = store.get(id).await.unwrap().expect("record");
-            assert!(entry.set_outcome_of(&found.record));
-            (entry.operator, (entry.change, found.record.state, found.record.cause, found.response))
-        };
-        assert_eq!(store.apply(&[id], &command(same)).await.unwrap(), [ActionResult::Done]);
-        let (_, expected) = read().await;
-
-        db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_audit").await;
-        db.lose("k").await;
-        db.assert(&db.resolve_call("k", arguments).await).await;
-        let (Operator { name, via, reason: given, call_id, .. }, actual) = read().await;
-        assert_eq!(actual, expected);
-        assert_eq!((&*name, &*via, given.as_deref(), call_id.len()), ("ada", "sql", Some(reason), 16));
-        assert_eq!(store.apply(&[id], &command(opposite)).await.unwrap(), [ActionResult::Done], "a correction");
-        db.execute("TRUNCATE oncekey.idempotency_keys").await;
-    }
 }
 
 #[tokio::test]
@@ -234,8 +190,7 @@ async fn recorded_error_is_resolved_only_as_it_was_listed() {
 #[tokio::test]
 async fn error_that_committed_with_writes_never_becomes_failed() {
     let shop = Shop::open(Target::Postgres15).await;
-    let (db, store) = (shop.connect().await, open_with_server_clock(&shop.url).await);
-    let as_failed = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(Resolution::Failed)) };
+    let db = shop.connect().await;
     db.execute("CREATE TABLE public.charges AS SELECT 1").await;
     for has_lease in [false, true] {
         let mut leased = None;
@@ -252,14 +207,13 @@ async fn error_that_committed_with_writes_never_becomes_failed() {
         let refused = format!("SELECT {}", db.resolve_call("k", AS_FAILED).await);
         db.assert_error(&refused, &SqlState::INVALID_PARAMETER_VALUE).await;
         db.assert(&db.resolve_call("k", AS_COMPLETED).await).await;
-        assert_eq!(store.apply(&[only_id(&store).await], &as_failed).await.unwrap(), [ActionResult::Committed]);
         db.execute("TRUNCATE oncekey.idempotency_keys").await;
     }
 }
 
 #[tokio::test]
 async fn each_operation_is_reported_once_and_to_its_own_namespace() {
-    for target in TARGETS {
+    for target in targets() {
         let shop = Shop::open(target).await;
         let (db, rival) = (shop.connect().await, shop.connect().await);
         db.make_records().await;

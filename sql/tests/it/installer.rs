@@ -1,0 +1,117 @@
+//! A first installation, under unusual tools, settings and privileges.
+
+use oncekey_core::sql::Schema;
+use tokio_postgres::error::SqlState;
+
+use crate::fixture::{Shop, script, targets};
+
+/// Migration tools replace placeholders even inside strings and comments.
+#[test]
+fn script_has_nothing_that_looks_like_a_placeholder() {
+    let is_word = |character: char| character.is_alphanumeric() || matches!(character, '_' | '$');
+    for line in script().lines() {
+        let characters: Vec<_> = format!(" {line} ").chars().collect();
+        for window in characters.windows(3) {
+            let (before, after) = (window[0], window[2]);
+            let tools = match window[1] {
+                '?' => "Knex and JDBC",
+                '%' => "psycopg and Django",
+                ':' if is_word(after) && !is_word(before) && before != ':' => "SQLAlchemy and Sequelize",
+                '@' if is_word(after) => "GORM and Npgsql",
+                '$' if after == '{' => "Flyway and Liquibase",
+                '$' if after.is_ascii_digit() => "pg-promise",
+                _ => continue,
+            };
+            panic!("{tools} would find a placeholder in: {line}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn script_can_be_prepared_and_have_windows_line_endings() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    let sql = script().replace('\n', "\r\n");
+    db.client.execute(&sql, &[]).await.expect("one statement without parameters");
+    let headers = r#"{"a!#$%&''*+.^_`|~-9": "b?"}"#;
+    let claim = "oncekey.claim('a', 'k', sha256(''))";
+    db.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {claim}")).await;
+    assert_eq!(db.count(&format!("SELECT count(*) FROM {claim} WHERE headers = '{headers}'")).await, 1);
+}
+
+/// The owner's code could reset the role.
+#[tokio::test]
+async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    db.execute("CREATE SCHEMA oncekey; CREATE TABLE oncekey.oncekey_schema ()").await;
+    let database = &shop.name;
+    let roles = format!("CREATE ROLE {database}_a; CREATE ROLE {database}_b");
+    db.execute(&format!("{roles}; ALTER SCHEMA oncekey OWNER TO {database}_a; SET ROLE {database}_b")).await;
+    let manual = db.client.batch_execute(&script()).await;
+    assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
+    assert_eq!(
+        db.count(&format!("SELECT count(*) FROM ({}) AS owners", Schema::default().untrusted_owner_query())).await,
+        1
+    );
+}
+
+#[tokio::test]
+async fn default_privileges_do_not_allow_triggers_or_foreign_keys() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    db.execute("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
+    db.execute(&script()).await;
+    for (privilege, tables) in [("SELECT", 6), ("TRIGGER", 0), ("REFERENCES", 0)] {
+        let granted = format!(
+            "SELECT count(*) FROM pg_class WHERE relnamespace = 'oncekey'::regnamespace AND relkind = 'r' \
+             AND has_table_privilege('public', oid, '{privilege}')"
+        );
+        assert_eq!(db.count(&granted).await, tables, "{privilege}");
+    }
+}
+
+#[tokio::test]
+async fn claims_work_without_standard_conforming_strings() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    db.execute("SET standard_conforming_strings = off").await;
+    db.execute(&script()).await;
+    let complete = r#"oncekey.complete_text(claim, 201, '{"Link": "a"}', 'order')"#;
+    for arguments in ["'plain', sha256('')", "'leased', sha256(''), lease => '1 hour'"] {
+        let claim = format!("SELECT count(*) FROM oncekey.claim('acc-1', {arguments})");
+        assert_eq!(db.count(&format!("{claim} WHERE {complete}")).await, 1);
+        assert_eq!(db.count(&format!("{claim} WHERE result = 'completed' AND body = 'order'")).await, 1);
+    }
+}
+
+#[tokio::test]
+async fn installer_ignores_and_restores_the_search_path() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    db.execute(
+        "CREATE FUNCTION public.pg_advisory_xact_lock(bigint) RETURNS void LANGUAGE plpgsql AS 'BEGIN RAISE ''hijacked''; END'",
+    )
+    .await;
+    db.execute("CREATE DOMAIN public.text AS pg_catalog.text CHECK (false)").await;
+    db.execute("BEGIN; SET LOCAL search_path = public, pg_catalog").await;
+    db.execute(&script()).await;
+    assert_eq!(db.count("SELECT count(*) WHERE current_setting('search_path') = 'public, pg_catalog'").await, 1);
+}
+
+#[tokio::test]
+async fn another_schema_has_its_own_functions_and_records() {
+    for target in targets() {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        db.commit_order("k").await;
+        db.execute(&"billing".parse::<Schema>().unwrap().install_statement()).await;
+        db.execute("DROP SCHEMA oncekey CASCADE").await;
+        let call = "billing.claim('acc-1', 'k', sha256('order'))";
+        db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_TRANSACTION_TERMINATION).await;
+        db.assert(&format!("billing.release(claim) FROM {call}")).await;
+        db.assert(&format!("billing.complete_text(claim, 201, '{{}}', 'oncekey.order') FROM {call}")).await;
+        db.assert(&format!("body = 'oncekey.order' AND billing._recipe(operation_id) = 'v3' FROM {call}")).await;
+        db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing._stats()").await;
+    }
+}

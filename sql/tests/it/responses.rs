@@ -1,0 +1,49 @@
+//! How responses are stored and replayed.
+
+use tokio_postgres::types::Type;
+
+use crate::calls::{claim_call, lookup_call};
+use crate::fixture::{Shop, Target, targets};
+
+#[tokio::test]
+async fn text_body_is_stored_as_utf8() {
+    for target in targets() {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        let bodies = ["", r#"{"name": "it's \"quoted\""}"#, r#"{"user": "DOMAIN\\user"}"#, r"\x00ff", "Zoë 東京 🎉\n"];
+        for (index, body) in bodies.into_iter().enumerate() {
+            let call = claim_call(&index.to_string(), "order");
+            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{{}}', $1) FROM {call}");
+            db.client.query_typed(&complete, &[(&body, Type::TEXT)]).await.expect(body);
+            assert_eq!(db.row(&format!("SELECT body FROM {call}")).await.get::<_, &[u8]>(0), body.as_bytes());
+        }
+    }
+}
+
+#[tokio::test]
+async fn replay_has_the_recorded_headers_and_bytes() {
+    for target in targets() {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        let headers =
+            r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
+        let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
+        for (status, body) in [(402, r"\x00ff"), (204, "")] {
+            let call = claim_call(&status.to_string(), "order");
+            db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
+            db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn finish_records_cookies_and_responses_without_a_body() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let claim = db.lease("k").await;
+    db.assert(&format!(r#"oncekey.finish({claim}, 'completed', 201, '{{"Set-Cookie": "a", "Date": "b"}}')"#)).await;
+    for call in [claim_call("k", "order"), lookup_call("k", "order")] {
+        let replay = r#"(result, status, headers) = ('completed', 201, '{"set-cookie": "a"}') AND body IS NULL"#;
+        db.assert(&format!("{replay} FROM {call}")).await;
+    }
+}
