@@ -10,6 +10,9 @@ use crate::fixture::SqlClient;
 pub(crate) const FIRST: &str = "'11111111-1111-4111-8111-111111111111'";
 pub(crate) const SECOND: &str = "'22222222-2222-4222-8222-222222222222'";
 
+/// What a fast path returns if it has claimed the key.
+pub(crate) const GRANTED: &str = r"'\x01'";
+
 pub(crate) const NO_OUTCOME: &SqlState = &SqlState::INVALID_TRANSACTION_TERMINATION;
 pub(crate) const STALE_CLAIM: &SqlState = &SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE;
 
@@ -50,6 +53,40 @@ pub(crate) fn complete_any_attempt_call(key: &str, first_token: &str, body: &str
     format!("oncekey._complete_any_attempt({}, {first_token}, 201, '', '{body}')", operation_id(key))
 }
 
+/// `lease` is an SQL expression. The token is `FIRST`.
+pub(crate) fn claim_or_replay_call(key: &str, request: &str, lease: &str) -> String {
+    format!(
+        "oncekey._claim_or_replay('acc-1', '{key}', sha256('{request}'), '48 hours', 'default', '', '', '', 'v3', \
+         '10 minutes', {lease}, {FIRST}, '30 days')"
+    )
+}
+
+pub(crate) fn reserve_call(key: &str, request: &str) -> String {
+    format!("oncekey._reserve({}, sha256('{request}'), 'default', '10 minutes')", operation_id(key))
+}
+
+pub(crate) fn record_call(key: &str) -> String {
+    let id = operation_id(key);
+    format!(
+        "oncekey._record({id}, 201, '', 'order', 'acc-1', '{key}', sha256('order'), '', '', '', 'v3', 'default', '1h')"
+    )
+}
+
+/// Ends the leased claim that has `token`. `arguments` start with the outcome.
+pub(crate) fn finish_call(key: &str, token: &str, arguments: &str) -> String {
+    format!("oncekey.finish('lease:' || {} || ':' || {token}, {arguments})", operation_id(key))
+}
+
+pub(crate) fn replace_value_call(key: &str, nonce: &str, body: &str) -> String {
+    format!(r"oncekey._replace_value({}, {nonce}, 201, E'link:/a\n', '{body}', '3 hours')", operation_id(key))
+}
+
+/// Returns the claim that a gateway sends for a route that stores up to 8 bytes, and drops `X-Secret` and `X-Trace`.
+pub(crate) fn gateway_claim(key: &str, token: &str) -> String {
+    let signed = format!("replace({}::text, '-', '') || ':8:x-secret/x-trace/:'", operation_id(key));
+    format!("{signed} || encode(sha256(uuid_send({token}) || convert_to({signed}, 'UTF8')), 'hex')")
+}
+
 impl SqlClient {
     /// Claims `key` for the request `order`, and returns the result.
     pub(crate) async fn claim(&self, key: &str) -> String {
@@ -72,8 +109,7 @@ impl SqlClient {
     }
 
     pub(crate) async fn expire(&self, key: &str) {
-        let update = "UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 minute'";
-        self.execute(&format!("{update} WHERE idempotency_key = '{key}'")).await;
+        self.update(key, "expires_at = now() - interval '1 minute'").await;
     }
 
     pub(crate) async fn assert_rows(&self, orders: u32, records: u32) {
@@ -100,11 +136,23 @@ impl SqlClient {
         self.assert(&format!("{condition} FROM oncekey.idempotency_keys WHERE idempotency_key = '{key}'")).await;
     }
 
+    /// Asserts several conditions one at a time, so that a failure names the wrong column.
+    pub(crate) async fn assert_columns(&self, key: &str, conditions: &[&str]) {
+        for condition in conditions {
+            self.assert_record(key, condition).await;
+        }
+    }
+
+    pub(crate) async fn update(&self, key: &str, assignments: &str) {
+        self.execute(&format!("UPDATE oncekey.idempotency_keys SET {assignments} WHERE idempotency_key = '{key}'"))
+            .await;
+    }
+
     /// Moves a record into the past, as if `time` had passed.
     pub(crate) async fn pass(&self, key: &str, time: &str) {
         let columns = ["created_at", "started_at", "deadline", "completed_at", "expires_at"];
         let changes = columns.map(|column| format!("{column} = {column} - interval '{time}'")).join(", ");
-        self.execute(&format!("UPDATE oncekey.idempotency_keys SET {changes} WHERE idempotency_key = '{key}'")).await;
+        self.update(key, &changes).await;
     }
 
     /// Makes a claim whose lease has passed.

@@ -3,8 +3,9 @@
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 
-use crate::calls::{claim_call, complete};
+use crate::calls::{FIRST, SECOND, claim_call, complete, lease_call, lookup_call};
 use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::records::State;
 
 const NO_RESPONSE: &str = "num_nonnulls(status, headers, body) = 0";
 
@@ -195,5 +196,80 @@ async fn concurrent_duplicates_commit_once() {
             clients.join_all().await;
             shop.connect().await.assert_rows(KEYS, KEYS).await;
         }
+    }
+}
+
+#[tokio::test]
+async fn transaction_does_not_mistake_its_own_claim_for_a_lease() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    db.granted(&format!("oncekey.claim('acc-1', 'k', sha256('order'), token => {FIRST})")).await;
+    for age in ["0", "3 days"] {
+        db.pass("k", age).await;
+        for call in [lease_call("k", "order", FIRST), claim_call("k", "another order"), lookup_call("k", "order")] {
+            db.assert(&format!("result = 'in_progress' AND lease_left_seconds IS NULL FROM {call}")).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn key_is_taken_until_its_record_expires() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (state, almost, before, after) in [
+        (State::Running, "55 minutes", "in_progress", "unknown"),
+        (State::Completed, "47 hours 55 minutes", "completed", "claimed"),
+        (State::Lapsed, "719 hours 55 minutes", "unknown", "claimed"),
+        (State::Swept, "719 hours 55 minutes", "unknown", "claimed"),
+        (State::Unknown, "719 hours 55 minutes", "unknown", "claimed"),
+    ] {
+        // Stay in one transaction, whose start the functions must not take for the current time.
+        db.execute("BEGIN").await;
+        db.reset(state).await;
+        for (time, expected) in [(almost, before), ("5 minutes", after)] {
+            db.pass("k", time).await;
+            db.assert_result(&lookup_call("k", "order"), &expected.replace("claimed", "free")).await;
+            assert_eq!(db.claim("k").await, expected, "{state:?}");
+        }
+        db.execute("ROLLBACK").await;
+    }
+}
+
+#[tokio::test]
+async fn only_a_failed_record_passes_on_its_age_and_attempts() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (state, age, history) in [
+        (State::Failed, "1 hour", "attempts = 2 AND created_at < started_at - interval '1 hour'"),
+        (State::Failed, "48 hours", "attempts = 1 AND created_at = started_at"),
+        (State::Completed, "48 hours", "attempts = 1 AND created_at = started_at"),
+    ] {
+        db.reset(state).await;
+        db.pass("k", age).await;
+        db.granted(&lease_call("k", "order", SECOND)).await;
+        db.assert_columns("k", &[history, "response_body IS NULL"]).await;
+    }
+}
+
+/// A transaction with more than 64 subtransactions slows every session of the server.
+#[tokio::test]
+async fn claim_needs_no_subtransaction_at_read_committed() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.begin("READ COMMITTED").await;
+    db.place_order("k").await;
+    db.assert_record("k", "xmin = pg_current_xact_id()::xid").await;
+}
+
+/// A response that arrives within the margin then changes no indexed column.
+#[tokio::test]
+async fn claim_sets_its_expiry_in_advance_with_a_margin() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    for (key, ttl, margin) in [("long", "48 hours", "1 second"), ("short", "10 seconds", "10 ms")] {
+        db.granted(&format!("oncekey.claim('acc-1', '{key}', sha256(''), '{ttl}')")).await;
+        db.assert_record(key, &format!("expires_at - started_at - '{ttl}' = '{margin}'")).await;
     }
 }

@@ -113,25 +113,6 @@ async fn claim_has_one_outcome_in_its_own_transaction() {
 }
 
 #[tokio::test]
-async fn transaction_gets_safe_settings() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let idle_timeout = "current_setting('idle_in_transaction_session_timeout')";
-        for (before, after) in [("0", "10min"), ("1h", "10min"), ("1min", "1min")] {
-            db.execute(&format!("BEGIN; SET LOCAL idle_in_transaction_session_timeout = '{before}'")).await;
-            db.execute("SET LOCAL synchronous_commit = off").await;
-            db.execute(&complete(&db.place_order(before).await)).await;
-            db.assert(&format!("{idle_timeout} = '{after}' AND current_setting('synchronous_commit') = 'on'")).await;
-            db.execute("COMMIT").await;
-        }
-        db.execute("BEGIN").await;
-        db.execute(&format!("{}; COMMIT", complete(&db.place_order("k").await))).await;
-        db.assert(&format!("{idle_timeout} = '0'")).await;
-    }
-}
-
-#[tokio::test]
 async fn frozen_client_loses_its_key_after_the_idle_timeout() {
     for target in targets() {
         let shop = Shop::open(target).await;

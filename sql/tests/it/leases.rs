@@ -5,6 +5,7 @@ use crate::calls::{
     resume_call,
 };
 use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::records::{State, is_time_of_call};
 
 #[tokio::test]
 async fn only_the_holder_finishes_a_committed_claim() {
@@ -98,11 +99,13 @@ async fn open_transaction_blocks_both_kinds_of_claim() {
     for call in [claim_call("k", "order"), lease_call("k", "order", FIRST)] {
         first.begin("READ COMMITTED").await;
         first.granted(&call).await;
+        second.begin("READ COMMITTED").await;
         for call in [claim_call("k", "order"), lease_call("k", "order", FIRST), lookup_call("k", "order")] {
             second.assert_result(&call, "in_progress").await;
         }
         first.execute("ROLLBACK").await;
         second.assert_result(&lookup_call("k", "order"), "free").await;
+        second.execute("COMMIT").await;
     }
 }
 
@@ -149,4 +152,40 @@ async fn late_completion_is_accepted_until_the_claim_is_replaced() {
         db.assert(&format!("oncekey.finish({claim}, 'completed', 201, '{{}}', 'late') = {is_accepted}")).await;
         assert_eq!(db.claim(key).await, if is_accepted { "completed" } else { "in_progress" }, "{key}");
     }
+}
+
+#[tokio::test]
+async fn lease_stores_its_token_and_lifetimes() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let arguments = format!("'acc-1', 'k', sha256(''), '3h', 'default', '', '', '', 'v3', '1h', '2h', {FIRST}, '4h'");
+    for (isolation, function) in
+        [("READ COMMITTED", "claim"), ("SERIALIZABLE", "claim"), ("READ COMMITTED", "_claim_or_replay")]
+    {
+        db.begin(isolation).await;
+        db.execute(&format!("SELECT oncekey.{function}({arguments})")).await;
+        let columns = [
+            &format!("(state, transactional, token) = ('processing', false, uuid_send({FIRST}))"),
+            "(claim_ttl_micros, ttl_micros, unknown_ttl_micros) = (2 * 3600e6, 3 * 3600e6, 4 * 3600e6)",
+            &is_time_of_call("started_at"),
+            "deadline - started_at = '2 hours'",
+            "num_nonnulls(completed_at, expires_at, cause, first_token) = 0",
+        ];
+        db.assert_columns("k", &columns).await;
+        db.execute("ROLLBACK").await;
+    }
+}
+
+#[tokio::test]
+async fn duplicate_without_a_token_or_a_lease_is_never_taken_for_the_holder() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.make("resumed", State::Resumable).await;
+    let claim = "oncekey.claim('acc-1', 'new', sha256(''), lease => '1 hour')";
+    for call in [claim, &resume_call("resumed", "retry_window => '1 hour'")] {
+        db.granted(call).await;
+        db.assert_result(call, "in_progress").await;
+    }
+    db.lease("k").await;
+    db.assert_result(&format!("oncekey.claim('acc-1', 'k', sha256('order'), token => {FIRST})"), "in_progress").await;
 }

@@ -53,6 +53,7 @@ async fn role_needs_only_the_documented_grant() {
         db.assert("count(*) = 0 FROM oncekey.list_unknown(), oncekey._report_unknown('default')").await;
         db.assert("oncekey._abandon(gen_random_uuid(), gen_random_uuid())").await;
         db.assert(&format!("oncekey._schema_version() = {}", sql::VERSION)).await;
+        db.assert("oncekey._oldest_supported_version() BETWEEN 1 AND oncekey._schema_version()").await;
         db.execute("SELECT oncekey.sweep(), oncekey._stats(); COMMIT").await;
         db.assert_rows(2, 1).await;
 

@@ -28,7 +28,7 @@ async fn replay_has_the_recorded_headers_and_bytes() {
         let headers =
             r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
         let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
-        for (status, body) in [(402, r"\x00ff"), (204, "")] {
+        for (status, body) in [(402, r"\x00ff"), (204, ""), (304, "")] {
             let call = claim_call(&status.to_string(), "order");
             db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
             db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
@@ -46,4 +46,25 @@ async fn finish_records_cookies_and_responses_without_a_body() {
         let replay = r#"(result, status, headers) = ('completed', 201, '{"set-cookie": "a"}') AND body IS NULL"#;
         db.assert(&format!("{replay} FROM {call}")).await;
     }
+}
+
+#[tokio::test]
+async fn headers_of_one_connection_or_of_oncekey_are_never_replayed() {
+    const NAMES: &str = "Age Alt-Svc Authentication-Info Connection Content-Length Date Idempotent-Replayed Keep-Alive \
+        Oncekey-Claim Oncekey-Value Proxy-Status Set-Cookie TE Trailer Transfer-Encoding Upgrade WWW-Authenticate";
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let headers = format!("(SELECT jsonb_object_agg(name, 'a') FROM string_to_table('{NAMES}', ' ') AS name)");
+    let call = claim_call("k", "order");
+    db.assert(&format!("oncekey.complete(claim, 201, {headers}, '') FROM {call}")).await;
+    db.assert(&format!("(result, headers) = ('completed', '{{}}') FROM {call}")).await;
+}
+
+#[tokio::test]
+async fn headers_can_take_exactly_64_kib() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let (headers, call) = ("jsonb_build_object('a', repeat('b', 65533))", claim_call("k", "order"));
+    db.assert(&format!("oncekey.complete(claim, 201, {headers}, '') FROM {call}")).await;
+    db.assert(&format!("headers = {headers} FROM {call}")).await;
 }

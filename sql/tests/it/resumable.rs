@@ -3,10 +3,11 @@
 use tokio_postgres::error::SqlState;
 
 use crate::calls::{
-    FIRST, SECOND, abandon_call, claim_call, complete, complete_any_attempt_call, lease_call, resumable_call,
-    resume_call,
+    FIRST, SECOND, abandon_call, claim_call, complete, complete_any_attempt_call, finish_call, lease_call,
+    operation_id, resumable_call, resume_call,
 };
 use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::records::{Effect, State, is_time_of_call};
 
 #[tokio::test]
 async fn every_attempt_learns_the_first_token() {
@@ -159,5 +160,54 @@ async fn no_attempt_changes_a_resolved_operation() {
         db.assert_result(&resume_call("k", SECOND), "in_progress").await;
         assert_eq!(record().await, resolved, "{arguments}");
         db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_abandoned").await;
+    }
+}
+
+#[tokio::test]
+async fn retry_gets_a_whole_new_lease_and_keeps_the_history() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.make("k", State::Resumable).await;
+    db.pass("k", "5 hours").await;
+    db.execute("BEGIN").await;
+    db.granted(&format!("oncekey._resume({}, sha256('order'), '2 hours', {SECOND})", operation_id("k"))).await;
+    let columns = [
+        "(state, transactional, attempts, cause, claim_no) = ('processing', false, 2, 'timeout', 2)",
+        &format!("(token, first_token) = (uuid_send({SECOND}), {FIRST})"),
+        &is_time_of_call("started_at"),
+        "deadline - started_at = '2 hours' AND claim_ttl_micros = 2 * 3600e6",
+        "created_at < now() - interval '5 hours'",
+        "completed_at IS NULL AND expires_at IS NULL",
+    ];
+    db.assert_columns("k", &columns).await;
+}
+
+#[tokio::test]
+async fn operation_that_has_ended_is_not_resumed() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (outcome, age) in [("'completed', 201", "0"), ("'failed'", "0"), ("'released'", "0"), ("'unknown'", "31 days")]
+    {
+        db.reset(State::Resumable).await;
+        db.assert(&finish_call("k", FIRST, outcome)).await;
+        db.pass("k", age).await;
+        for token in [FIRST, SECOND] {
+            let call = resume_call("k", &format!("{token}, retry_window => '1 year'"));
+            let Effect { answer, changes } = db.effect(&call).await;
+            assert_eq!((&*answer, &*changes), ("(in_progress,,)", ""), "{outcome}: {token}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn late_success_finds_its_own_operation_among_others_with_its_first_token() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for key in ["a", "b"] {
+        db.make(key, State::Resumable).await;
+        db.granted(&resume_call(key, "gen_random_uuid()")).await;
+    }
+    for key in ["a", "b"] {
+        assert_eq!(db.effect(&complete_any_attempt_call(key, FIRST, "late")).await.changes, format!("{key} completed"));
     }
 }

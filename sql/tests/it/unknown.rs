@@ -3,10 +3,11 @@
 use tokio_postgres::error::SqlState;
 
 use crate::calls::{
-    FIRST, SECOND, claim_call, complete, complete_any_attempt_call, lease_call, operation_id, resumable_call,
-    resume_call,
+    FIRST, SECOND, claim_call, complete, complete_any_attempt_call, finish_call, lease_call, operation_id,
+    resumable_call, resume_call,
 };
 use crate::fixture::{ISOLATION_LEVELS, Shop, SqlClient, Target, targets};
+use crate::records::{State, is_time_of_call};
 
 const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
 const AS_COMPLETED: &str = r#"'completed', 'order exists', 'ada', 201, '{"Content-Type": "text/plain"}', 'resolved'"#;
@@ -260,4 +261,123 @@ async fn resumable_operation_is_reported_and_counted_after_15_minutes() {
     db.granted(&resume_call("idle", SECOND)).await;
     db.pass("idle", "1 hour").await;
     assert!(db.causes(REPORT).await.is_empty(), "later attempts belong to the same operation");
+}
+
+#[tokio::test]
+async fn pages_have_each_kind_of_record_once_and_in_order() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let mut expected = Vec::new();
+    for round in 0..2 {
+        for (state, cause) in
+            [(State::Error, "recorded 500"), (State::Lapsed, "owner lost"), (State::Unknown, "timeout")]
+        {
+            db.make(&format!("{state:?}-{round}"), state).await;
+            expected.push(format!("{state:?}-{round}: {cause}"));
+        }
+    }
+    for (key, change) in [("foreign", "namespace = 'other'"), ("gateway", "scope_source = 'header'")] {
+        db.make(key, State::Error).await;
+        db.update(key, change).await;
+    }
+    assert_eq!(db.causes(WITH_ERRORS).await, expected);
+    for (after, next) in expected.chunks(1).enumerate() {
+        assert_eq!(db.causes(&format!("oncekey.list_unknown('default', 1, {after}, true)")).await, next);
+    }
+}
+
+#[tokio::test]
+async fn list_and_report_describe_the_operation() {
+    const REQUEST: &str = "('acc-1', '/orders/*', 'PUT', '/orders/7', 3)";
+    const NO_RESPONSE: &str = "l.status IS NULL AND l.recorded_at IS NULL";
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (state, expiry, response) in [
+        (State::Error, "k.expires_at", "(l.status, l.recorded_at) = (500, k.completed_at)"),
+        (State::Lapsed, "k.deadline + interval '720 hours'", NO_RESPONSE),
+        (State::Unknown, "k.expires_at", NO_RESPONSE),
+    ] {
+        db.reset(state).await;
+        db.update("k", &format!("(scope, route, method, path, attempts) = {REQUEST}, created_at = '2026-01-01'")).await;
+        for condition in [
+            &format!("(l.scope, l.route, l.method, l.path, l.attempts) = {REQUEST}"),
+            &format!("(l.started_at, l.expires_at, l.is_committed) = (k.started_at, {expiry}, false)"),
+            response,
+        ] {
+            db.assert(&format!("{condition} FROM {WITH_ERRORS} AS l, oncekey.idempotency_keys AS k")).await;
+        }
+    }
+    db.assert(&format!("route = '/orders/*' FROM {REPORT}")).await;
+}
+
+/// A script can read these arguments from the table, instead of from the list.
+#[tokio::test]
+async fn only_a_current_error_is_resolved_by_the_time_of_its_record() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let resolve = format!("oncekey.resolve(id, claim_no, {AS_FAILED}, recorded_at => completed_at)");
+    for (outcome, age, expected) in [
+        ("'completed', 201", "0", ""),
+        ("'completed', 499", "0", ""),
+        ("'completed', 500", "0", "k failed"),
+        ("'completed', 500", "48 hours", ""),
+        ("'unknown'", "0", ""),
+    ] {
+        db.reset(State::Running).await;
+        db.assert(&finish_call("k", FIRST, outcome)).await;
+        db.pass("k", age).await;
+        assert_eq!(db.effect(&format!("{resolve} FROM oncekey.idempotency_keys")).await.changes, expected, "{outcome}");
+    }
+}
+
+#[tokio::test]
+async fn resolution_replaces_the_outcome_and_is_audited() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (state, before) in [(State::Lapsed, "unknown"), (State::Unknown, "unknown"), (State::Error, "completed")] {
+        db.reset(state).await;
+        db.update("k", "route = '/orders'").await;
+        for (after, status, response) in [
+            ("failed", "NULL", "num_nonnulls(response_status, response_head, response_body) = 0"),
+            ("completed", "200", "(response_status, response_body) = (200, 'resolved')"),
+            ("completed", "204", "response_body = ''"),
+            ("completed", "304", "response_body = ''"),
+        ] {
+            db.execute("BEGIN").await;
+            let arguments = format!("'{after}', 'checked', 'ada', {status}, body => 'resolved'");
+            db.assert(&db.resolve_call("k", &arguments).await).await;
+            let outcome = format!("state = '{after}' AND cause IS NULL AND expires_at - completed_at = '48 hours'");
+            db.assert_columns("k", &[&outcome, &is_time_of_call("completed_at"), response]).await;
+
+            let change = format!(
+                "jsonb_build_object('kind', 'record', 'before', '{before}', 'after', '{after}',
+                    'response_status', {status},
+                    'subject', jsonb_build_object('id', id, 'namespace', 'default', 'scope_source', 'sql',
+                        'scope', 'acc-1', 'key', 'k', 'route', '/orders'))"
+            );
+            for condition in [
+                "audit.created_at = completed_at",
+                r#"entry -> 'operator' @> '{"name": "ada", "via": "sql", "address": null, "reason": "checked"}'"#,
+                "entry #>> '{operator,call_id}' ~ '^[0-9a-f]{16}$'",
+                &format!("entry -> 'change' = {change}"),
+            ] {
+                let entries = "oncekey.idempotency_audit AS audit JOIN oncekey.idempotency_keys USING (id, namespace)";
+                db.assert(&format!("{condition} FROM {entries}")).await;
+            }
+            db.execute("ROLLBACK").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn lapsed_claims_are_reported_in_batches_without_a_sweep() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for key in ["a", "b"] {
+        db.lose(key).await;
+    }
+    for key in ["a", "b"] {
+        assert_eq!(db.causes("oncekey._report_unknown('default', 1)").await, [format!("{key}: owner lost")]);
+    }
+    assert!(db.causes(REPORT).await.is_empty());
 }

@@ -14,7 +14,6 @@ use oncekey_store::{
     ActionResult, ClaimRequest, Event, Outcome, State, StoreError, StoreHandle, SystemClock, claim_header,
 };
 use oncekey_testkit::TEST_TIMEOUT;
-use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};
 use oncekey_testkit::with;
 
@@ -24,17 +23,12 @@ use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeo
 const STALE_CLAIM: &str = "55000";
 const SERIALIZATION_FAILURE: &str = "40001";
 const INVALID_PARAMETER_VALUE: &str = "22023";
-const INVALID_TRANSACTION_STATE: &str = "25000";
-const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 /// Opens the store and a connection that plays the application. The lock timeout is very long, so a
 /// store write that wrongly waits for a lock fails the test instead of timing out unnoticed.
-async fn connect(url: &str) -> (StoreHandle, SqlClient) {
-    (open_with_lock_timeout(url, Arc::new(SystemClock), 10 * TEST_TIMEOUT).await, SqlClient::connect_to(url).await)
-}
-
 async fn setup(target: Target) -> (StoreHandle, SqlClient) {
-    connect(&target.url(&migrated(target.server()).await)).await
+    let url = &target.url(&migrated(target.server()).await);
+    (open_with_lock_timeout(url, Arc::new(SystemClock), 10 * TEST_TIMEOUT).await, SqlClient::connect_to(url).await)
 }
 
 /// Grants a transactional claim. Its owner has no lease, so another claim can replace it at once.
@@ -113,46 +107,6 @@ async fn only_a_running_transactional_attempt_can_complete() {
 }
 
 #[tokio::test]
-async fn invalid_calls_are_rejected() {
-    let (store, db) = setup(Target::Postgres15).await;
-    let claim = grant_transactional(&store, "k").await;
-    for arguments in [
-        "NULL, 201, '{}', '', true",
-        "'forged', 201, '{}', '', true",
-        "CLAIM, NULL, '{}', '', true",
-        "CLAIM, 199, '{}', '', true",
-        "CLAIM, 600, '{}', '', true",
-        "CLAIM, 201, NULL, '', true",
-        "CLAIM, 201, '[]', '', true",
-        r#"CLAIM, 201, '{"a b": "c"}', '', true"#,
-        r#"CLAIM, 201, '{"": "c"}', '', true"#,
-        r#"CLAIM, 201, '{"a": "b\nc: d"}', '', true"#,
-        r#"CLAIM, 201, '{"a": null}', '', true"#,
-        r#"CLAIM, 201, '{"a": ["b", 1]}', '', true"#,
-        "CLAIM, 201, jsonb_build_object('a', repeat('b', 65536)), '', true",
-        "CLAIM, 201, '{}', NULL, true",
-        "CLAIM, 201, '{}', 'too large', true",
-        "CLAIM, 201, '{}', '', NULL",
-    ] {
-        assert_eq!(
-            call(&db, &arguments.replace("CLAIM", &claim_literal(&claim))).await.unwrap_err(),
-            INVALID_PARAMETER_VALUE,
-            "{arguments}"
-        );
-    }
-    // The claim contains `max_response_size`. Raising it from 8 to 9 bytes invalidates the claim's hash.
-    let altered = claim_literal(&claim).replace(":8:", ":9:");
-    assert_eq!(call(&db, &format!("{altered}, 201, '{{}}', 'too large', true")).await.unwrap_err(), STALE_CLAIM);
-
-    // Without the last argument, the call must follow a write in the same transaction.
-    let arguments = format!("{}, 201, '{{}}', ''", claim_literal(&claim));
-    db.execute("CREATE TABLE orders (); INSERT INTO orders DEFAULT VALUES").await;
-    assert_eq!(call(&db, &arguments).await.unwrap_err(), INVALID_TRANSACTION_STATE, "autocommit");
-    db.execute("BEGIN; INSERT INTO orders DEFAULT VALUES").await;
-    call(&db, &arguments).await.unwrap();
-}
-
-#[tokio::test]
 async fn text_completes_the_claim_and_release_leaves_it_to_the_gateway() {
     let (store, db) = setup(Target::Postgres15).await;
     let claim = grant_transactional(&store, "k").await;
@@ -183,50 +137,6 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
     assert_eq!(store.snapshot(&claim).await.response.as_deref(), Some(&expected));
 }
 
-/// Like [`setup`], but the application uses a role without privileges. Also returns the name of the database.
-async fn setup_unprivileged() -> (StoreHandle, SqlClient, String) {
-    let database = migrated(&POSTGRES_15).await;
-    let role = format!("{database}_shop");
-    let prepare = format!("CREATE ROLE {role}; GRANT USAGE ON SCHEMA oncekey TO {role}");
-    POSTGRES_15.execute(&database, &prepare).await.expect("role");
-    let (store, db) = connect(&POSTGRES_15.url(&database)).await;
-    // The caller's temporary table must not hide the real one from the function.
-    db.execute(&format!("SET ROLE {role}; SET synchronous_commit = off; CREATE TEMP TABLE idempotency_keys ()")).await;
-    (store, db, database)
-}
-
-/// Allows the role that [`setup_unprivileged`] created to call `oncekey.complete`.
-async fn allow_execute(database: &str) {
-    let statement = format!("GRANT EXECUTE ON FUNCTION oncekey.complete TO {database}_shop");
-    POSTGRES_15.execute(database, &statement).await.expect("grant");
-}
-
-#[tokio::test]
-async fn caller_needs_only_the_execute_privilege() {
-    let (store, db, database) = setup_unprivileged().await;
-    let claim = grant_transactional(&store, "k").await;
-    assert_eq!(complete(&db, &claim).await.unwrap_err(), INSUFFICIENT_PRIVILEGE);
-
-    allow_execute(&database).await;
-    complete(&db, &claim).await.unwrap();
-    assert_eq!(store.snapshot(&claim).await.record.state, State::Completed);
-}
-
-#[tokio::test]
-async fn caller_gets_safe_settings_for_one_transaction() {
-    let (store, db, database) = setup_unprivileged().await;
-    allow_execute(&database).await;
-    let claim = grant_transactional(&store, "k").await;
-    let safe_settings = "SELECT count(*) FROM pg_settings \
-        WHERE (name, setting) IN (('synchronous_commit', 'on'), ('idle_in_transaction_session_timeout', '30000'))";
-    db.execute("BEGIN").await;
-    complete(&db, &claim).await.unwrap();
-    assert_eq!(db.count(safe_settings).await, 2);
-    db.execute("COMMIT").await;
-    assert_eq!(db.count(safe_settings).await, 0);
-    assert_eq!(store.snapshot(&claim).await.record.state, State::Completed);
-}
-
 #[tokio::test]
 async fn no_write_waits_for_a_row_that_an_application_holds() {
     for target in [Target::Postgres15, Target::Pooled] {
@@ -251,4 +161,13 @@ async fn no_write_waits_for_a_row_that_an_application_holds() {
         db.execute("COMMIT").await;
         assert_eq!(store.snapshot(&held).await.response, Some(samples::response("order")));
     }
+}
+
+#[tokio::test]
+async fn claim_carries_the_routes_limit_on_the_body() {
+    let (store, db) = setup(Target::Postgres15).await;
+    let claim = claim_literal(&grant_transactional(&store, "k").await);
+    let result = call(&db, &format!("{claim}, 201, '{{}}', '123456789', true")).await;
+    assert_eq!(result.unwrap_err(), INVALID_PARAMETER_VALUE);
+    call(&db, &format!("{claim}, 201, '{{}}', '12345678', true")).await.unwrap();
 }

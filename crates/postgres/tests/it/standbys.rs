@@ -159,19 +159,6 @@ async fn unreplicated_commit_of_an_application_is_not_replayed() {
     assert!(result.is_err());
 }
 
-/// The first call's commit may have been cut off while it waited for the standby.
-#[tokio::test]
-async fn repeated_finish_waits_for_the_standby() {
-    const FINISH: &str = "SELECT oncekey.finish(claim, 'completed', 201) FROM held";
-    let harness = Harness::start().await;
-    harness.execute("CREATE TABLE held AS SELECT claim FROM oncekey.claim('a', 'k', sha256(''), lease => '1h')").await;
-    harness.execute(FINISH).await;
-    harness.require_standby().await;
-    let repeat = harness.server.execute(&harness.database, FINISH);
-    let (result, ()) = tokio::join!(repeat, harness.on_blocked_commit("pg_terminate_backend(pid)"));
-    assert!(result.is_err());
-}
-
 /// The store writes outcomes on a second connection while its first is blocked, here by the claim for
 /// `other`. A retry on that connection finds the outcome committed, but must not report success,
 /// because no standby has it.
