@@ -59,6 +59,12 @@ impl Postgres {
         }
     }
 
+    /// Turns `database` into the template that [`database_like`](Self::database_like) copies. No test may be running.
+    pub async fn replace_template(&self, database: &str) -> io::Result<()> {
+        self.execute("postgres", &format!("DROP DATABASE IF EXISTS {TEMPLATE}")).await?;
+        self.execute("postgres", &format!("ALTER DATABASE {database} RENAME TO {TEMPLATE}")).await
+    }
+
     pub(super) async fn create_database(&self, options: &str) -> io::Result<String> {
         let name = format!("test_{}", unique_id());
         self.execute("postgres", &format!("CREATE DATABASE {name} {options} STRATEGY file_copy")).await?;
