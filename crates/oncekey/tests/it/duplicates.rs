@@ -53,6 +53,17 @@ async fn duplicate_gets_in_progress_after_its_wait() {
 }
 
 #[tokio::test]
+async fn duplicate_polls_at_growing_intervals() {
+    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    let once = shop.once().await.duplicate_wait(Duration::from_millis(500));
+    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "409 in-progress") };
+    while_held(&shop, &once, "wait", duplicate).await;
+    // Ten pauses fill the wait. A slow machine has time for fewer polls, or for none.
+    let polls = metrics.get("oncekey_store_duration_seconds lookup");
+    assert!(polls.is_nan() || polls <= 10.0, "{polls}");
+}
+
+#[tokio::test]
 async fn different_request_waits_and_then_depends_on_the_first() {
     for (steps, expected) in [("wait, raise 500", "201"), ("wait", "409 key-reused")] {
         let (shop, metrics) = (Shop::open().await, Metrics::capture());

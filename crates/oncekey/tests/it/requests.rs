@@ -87,12 +87,21 @@ async fn each_scope_and_namespace_has_its_own_keys() {
     let shop = Shop::open().await;
     let once = shop.once().await;
     let request = || post("k", "k\ninsert a");
-    handle(&once, ("a", "bc"), request()).await;
-    handle(&once, ("ab", "c"), request()).await;
-    handle(&once, uuid::Uuid::from_u128(7), request()).await;
-    handle(&once.clone().namespace("oncekey.eu"), ("a", "bc"), request()).await;
+    let send_all = async || {
+        [
+            handle(&once, ("a", "bc"), request()).await,
+            handle(&once, ("ab", "c"), request()).await,
+            handle(&once, uuid::Uuid::from_u128(7), request()).await,
+            handle(&once.clone().namespace("oncekey.eu"), ("a", "bc"), request()).await,
+        ]
+    };
+    let (answers, retries) = (send_all().await, send_all().await);
     assert_eq!(shop.entries("k").await, 4);
-    assert!(handle(&once, uuid::Uuid::from_u128(7).to_string(), request()).await.is_replay());
+    // Each execution has another body, so this fails if a retry gets the response of another caller.
+    for (first, retry) in answers.iter().zip(&retries) {
+        assert_eq!((retry.summary().as_str(), retry.text()), ("201 replay", first.text()));
+    }
+    assert_eq!(handle(&once, uuid::Uuid::from_u128(7).to_string(), request()).await.text(), answers[2].text());
 }
 
 #[tokio::test]

@@ -308,6 +308,7 @@ async fn each_request_counts_once_and_each_operation_is_executed_once() {
     let (shop, metrics) = (Shop::open().await, Metrics::capture());
     let once = shop.once().await;
     send_then(&once, "k", "insert a", accepted).await;
+    assert_eq!(metrics.get("oncekey_requests_total * accepted"), 1.0);
     let fail = async |_| {
         assert_eq!(metrics.get("oncekey_executions_in_flight"), 1.0);
         Err(StatusCode::BAD_GATEWAY.into_response())
