@@ -163,12 +163,51 @@ def test_only_our_own_overdue_write_shows_a_stall(
         block("BEGIN", CLAIM, ORDER, "COMMIT")
         block(f"{CLAIM}; {ORDER}")
         block(ADD_NODE)
+        block(f"SELECT 'a client wrote oncekey.claim('; {ADD_NODE}")
         block(installer)
         block(f"/*NO LOAD BALANCE*/ {installer}")
         assert find_stall(database) is None
         block(*own)
         assert find_stall(database) == cause
         assert find_stall(database, timeout_millis=3_600_000) is None
+
+
+def test_stall_is_found_after_the_wals_buffers_have_filled(database: Database) -> None:
+    """Another writer then waits for the WAL while it holds a page, so our statement waits only for that page."""
+
+    def block_on(connection: Any, statement: str, event: str) -> None:
+        pid = connection.info.backend_pid
+        running.append(in_background(connection.execute, statement))
+        wait_until(f"{statement} to wait", lambda: watcher.execute(is_waiting, [event, pid]).fetchone()[0])
+
+    is_waiting = "SELECT wait_event ~ %s FROM pg_stat_get_activity(%s)"
+    update = "UPDATE oncekey.idempotency_keys SET replays = 1"
+    bulk_insert = "INSERT INTO revoked SELECT repeat('x', 1000) FROM generate_series(1, 20000)"
+    replay = "SELECT oncekey.claim('alice', 'key', sha256(''), lease => '1 hour')"
+    check = _core.stall_query("oncekey", 0)
+    running: list[Future[Any]] = []
+    with ExitStack() as stack:
+        watcher, importer, handler, own = (stack.enter_context(database.connect()) for _ in range(4))
+        stack.callback(wait, running)
+        # Fill the sessions' caches, or they could wait for a page of the catalog instead.
+        for connection, statement in [(own, replay), (own, replay), (handler, update), (watcher, check)]:
+            connection.execute(statement)
+        with stalled_wal(database):
+            block_on(importer, bulk_insert, "WALWrite")
+            block_on(handler, update, "WAL")
+            assert watcher.execute(check).fetchone() == (None,)
+            block_on(own, replay, "BufferContent")
+            assert watcher.execute(check).fetchone() == ("the WAL",)
+
+
+def test_check_reads_no_table(database: Database) -> None:
+    """Once the WAL's buffers are full, a read can hang while it cleans up a page, even in the catalog."""
+
+    def reads_a_table(query: str) -> bool:
+        return "Relation Name" in str(database.execute(f"EXPLAIN (FORMAT JSON) {query}"))
+
+    assert reads_a_table("TABLE pg_stat_activity")
+    assert not reads_a_table(_core.stall_query("oncekey", 0))
 
 
 def test_own_write_is_recognized_in_another_schema(database: Database, block: Callable[..., None]) -> None:
@@ -224,7 +263,7 @@ def test_server_is_asked_only_after_a_failure(
         f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
     )
     if not may_ask:
-        database.execute("REVOKE ALL ON pg_locks FROM PUBLIC")
+        database.execute("REVOKE ALL ON FUNCTION pg_lock_status FROM PUBLIC")
     url = database.url().replace("postgres@", f"{role}@")
     app, idempotency = FastAPI(), Idempotency(url, scope=lambda: "alice", sweep_interval=None)
     idempotency.init_app(app)

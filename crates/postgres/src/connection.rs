@@ -187,7 +187,7 @@ impl Server {
         let query = self.qualify(&self.options.schema.stall_query(self.options.timeout, false));
         match client.query_typed(&query, &[]).await.map_err(PgError::from) {
             Ok(rows) => Ok(rows.first().map_or(Ok(None), |row| row.try_get(0))?),
-            // Assume no stall if the server rejects the query. A role that may not read `pg_locks` would otherwise
+            // Assume no stall if the server rejects the query. A role that may not see the locks would otherwise
             // never recover from a timeout.
             Err(failure) if failure.rejection_code().is_some() => Ok(None),
             Err(failure) => Err(failure),

@@ -68,7 +68,7 @@ class StallCheck:
             state = sqlstate(error)
             if not state or state.startswith(_DISCONNECTED_STATES):
                 raise
-            # Assume no stall if the server rejects the query. A role that may not read `pg_locks` would otherwise
+            # Assume no stall if the server rejects the query. A role that may not see the locks would otherwise
             # never recover from a failure.
             return None
         return None if cause is None else str(cause)

@@ -130,7 +130,7 @@ async fn control_role_that_may_not_ask_leaves_many_processes_but_recovers() {
     let database = migrated(&POSTGRES_15).await;
     let (db, holder) = tokio::join!(SqlClient::connect(&database), SqlClient::connect(&database));
     db.execute(&format!(
-        "REVOKE ALL ON pg_locks FROM PUBLIC;
+        "REVOKE ALL ON FUNCTION pg_lock_status FROM PUBLIC;
         CREATE ROLE {database} LOGIN;
         GRANT USAGE ON SCHEMA oncekey TO {database};
         GRANT ALL ON ALL TABLES IN SCHEMA oncekey TO {database};
