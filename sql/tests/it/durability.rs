@@ -5,8 +5,8 @@ use std::pin::pin;
 use oncekey_testkit::{PostgresServer, Release};
 
 use crate::calls::{
-    FIRST, SECOND, claim_call, claim_or_replay_call, complete_any_attempt_call, finish_call, gateway_claim, lease_call,
-    operation_id, record_call, replace_value_call, reserve_call, resume_call,
+    FIRST, SECOND, abandon_call, claim_call, claim_or_replay_call, complete_any_attempt_call, finish_call,
+    gateway_claim, lease_call, operation_id, record_call, replace_value_call, reserve_call, resume_call,
 };
 use crate::fixture::{Shop, SqlClient, Target, script};
 use crate::records::State;
@@ -165,4 +165,30 @@ async fn replay_is_left_to_confirm_which_waits_for_the_standby() {
     primary.db.execute("INSERT INTO oncekey.idempotency_nodes VALUES ('a living gateway', 'infinity')").await;
     assert!(primary.waits(&format!("oncekey.confirm() AND {replay}")).await);
     primary.db.assert("string_agg(owner, ',') = 'a living gateway' FROM oncekey.idempotency_nodes").await;
+}
+
+/// A crash empties an unlogged table, and restarts an unlogged sequence.
+#[tokio::test]
+async fn crash_forgets_no_response_abandoned_token_step_or_claim_number() {
+    let server = PostgresServer::start(Release::V15).expect("PostgreSQL starts");
+    let db = SqlClient::connect(&server.url("postgres")).await;
+    db.execute(&script()).await;
+    db.make("retried", State::Unknown).await;
+    let claim_no = db.count("SELECT claim_no FROM oncekey.list_unknown()").await;
+    let resolve = format!("oncekey.resolve({}, {claim_no}, 'failed', 'no order', 'ada')", operation_id("retried"));
+    db.assert(&resolve).await;
+    db.assert(&abandon_call("abandoned", FIRST)).await;
+    let step = format!("oncekey._bind_step(operation_id, {FIRST}, '1 day') FROM {}", claim_call("k", "order"));
+    db.execute("BEGIN").await;
+    db.assert(&step).await;
+    db.execute(&format!("SELECT oncekey._complete_raw({}, NULL, 201, '', ''); COMMIT", operation_id("k"))).await;
+
+    server.crash().expect("PostgreSQL restarts");
+    let db = SqlClient::connect(&server.url("postgres")).await;
+    db.assert_result(&claim_call("k", "order"), "completed").await;
+    db.assert_result(&lease_call("abandoned", "order", FIRST), "in_progress").await;
+    db.assert("count(*) = 1 FROM oncekey.idempotency_steps").await;
+    // If the retry got the first attempt's number, a repeat of the old resolution would free its key.
+    db.make("retried", State::Unknown).await;
+    db.assert(&format!("NOT {resolve}")).await;
 }
