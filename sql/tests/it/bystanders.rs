@@ -1,7 +1,7 @@
 //! A call for one operation never reads or changes another.
 
 use crate::calls::{
-    FIRST, SECOND, abandon_call, claim_call, claim_or_replay_call, complete_any_attempt_call, finish_call,
+    FIRST, SECOND, abandon_call, claim_call, claim_or_replay_call, complete, complete_any_attempt_call, finish_call,
     gateway_claim, lookup_call, operation_id, replace_value_call, reserve_call, resumable_call, resume_call,
 };
 use crate::fixture::{Shop, Target};
@@ -150,4 +150,28 @@ async fn no_call_scans_the_table() {
         assert_eq!(scans(call).await, 0, "{call}");
     }
     assert_eq!(scans(&format!("FROM oncekey.idempotency_keys WHERE id = {FIRST}")).await, 1, "the control");
+}
+
+/// An ID that trimmed, folded or shortened one of its parts would give a caller the response of another.
+#[tokio::test]
+async fn nearly_equal_namespaces_scopes_and_keys_never_share_a_response() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for identity in [
+        "namespace => 'n', scope => 's', key => 'k'",
+        "namespace => 'N', scope => 's', key => 'k'",
+        "namespace => 'n', scope => 'S', key => 'k'",
+        "namespace => 'n', scope => ' s', key => 'k'",
+        "namespace => 'n', scope => 's ', key => 'k'",
+        "namespace => lpad('1', 64, 'n'), scope => 's', key => 'k'",
+        "namespace => lpad('2', 64, 'n'), scope => 's', key => 'k'",
+        "namespace => 'n', scope => lpad('1', 255, 'é'), key => 'k'",
+        "namespace => 'n', scope => lpad('2', 255, 'é'), key => 'k'",
+        "namespace => 'n', scope => 's', key => lpad('1', 255, 'k')",
+        "namespace => 'n', scope => 's', key => lpad('2', 255, 'k')",
+    ] {
+        db.execute("BEGIN").await;
+        let claim = db.granted(&format!("oncekey.claim({identity}, fingerprint => sha256(''))")).await;
+        db.execute(&format!("{}; COMMIT", complete(&claim))).await;
+    }
 }

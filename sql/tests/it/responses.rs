@@ -2,8 +2,9 @@
 
 use tokio_postgres::types::Type;
 
-use crate::calls::{claim_call, lookup_call};
+use crate::calls::{FIRST, claim_call, claim_or_replay_call, finish_call, lookup_call, operation_id, reserve_call};
 use crate::fixture::{Shop, Target, targets};
+use crate::records::State;
 
 #[tokio::test]
 async fn text_body_is_stored_as_utf8() {
@@ -67,4 +68,28 @@ async fn headers_can_take_exactly_64_kib() {
     let (headers, call) = ("jsonb_build_object('a', repeat('b', 65533))", claim_call("k", "order"));
     db.assert(&format!("oncekey.complete(claim, 201, {headers}, '') FROM {call}")).await;
     db.assert(&format!("headers = {headers} FROM {call}")).await;
+}
+
+/// The fast paths take the status, and whether there is a body, from the stored head. `claim` reads other columns.
+#[tokio::test]
+async fn fast_paths_replay_the_exact_response_whichever_function_recorded_it() {
+    const AS_JSON: &str = r#"201, '{"Location": "/orders/aB7"}', 'order'"#;
+    const AS_LINES: &str = r"201, E'location:/orders/aB7\n', 'order'";
+    let shop = Shop::open(Target::Postgres15).await;
+    let (db, id) = (shop.connect().await, operation_id("k"));
+    let resolve = format!("oncekey.resolve({id}, claim_no, 'completed', 'order exists', 'ada', {AS_JSON})");
+    for (state, call) in [
+        (State::Absent, format!("oncekey.complete(claim, {AS_JSON}) FROM {}", claim_call("k", "order"))),
+        (State::Running, finish_call("k", FIRST, &format!("'completed', {AS_JSON}"))),
+        (State::Resumable, format!("oncekey._complete_any_attempt({id}, {FIRST}, {AS_LINES})")),
+        (State::Value, format!("result = 'replaced' FROM oncekey._replace_value({id}, {FIRST}, {AS_LINES}, '1h')")),
+        (State::Unknown, format!("{resolve} FROM oncekey.list_unknown()")),
+    ] {
+        db.reset(state).await;
+        db.assert(&call).await;
+        for replay in [claim_or_replay_call("k", "order", "NULL"), reserve_call("k", "order")] {
+            let response = db.effect(&format!("convert_from({replay}, 'UTF8')")).await.answer;
+            assert_eq!(response, "1 201 stored\nlocation:/orders/aB7\n\norder", "{call}");
+        }
+    }
 }
