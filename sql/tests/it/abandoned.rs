@@ -159,3 +159,14 @@ async fn concurrent_calls_each_forget_a_batch_of_old_tokens_without_waiting() {
     first.execute("COMMIT").await;
     second.assert(&format!("count(*) = 50 FROM oncekey.idempotency_abandoned WHERE token = {FIRST}")).await;
 }
+
+#[tokio::test]
+async fn token_is_not_forgotten_with_an_older_one_of_its_key() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.assert(&abandon_call("k", FIRST)).await;
+    db.execute("UPDATE oncekey.idempotency_abandoned SET expires_at = expires_at - interval '2 days'").await;
+    db.assert(&abandon_call("k", SECOND)).await;
+    db.assert_result(&lease_call("k", "order", SECOND), "in_progress").await;
+    db.granted(&lease_call("k", "order", FIRST)).await;
+}

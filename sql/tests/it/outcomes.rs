@@ -1,6 +1,8 @@
 //! Which outcomes a leased claim can still get, and what each one stores.
 
-use crate::calls::{FIRST, NO_OUTCOME, SECOND, complete_any_attempt_call, finish_call, operation_id};
+use crate::calls::{
+    FIRST, NO_OUTCOME, SECOND, abandon_call, complete_any_attempt_call, finish_call, gateway_claim, operation_id,
+};
 use crate::fixture::{Shop, Target};
 use crate::records::{Effect, State, is_time_of_call};
 
@@ -103,5 +105,47 @@ async fn only_an_error_that_is_recorded_after_writes_counts_as_committed() {
         db.reset(State::Running).await;
         db.execute(&format!("{work}; SELECT {}", finish_call("k", token, &format!("'completed', {status}")))).await;
         db.assert_record("k", &format!("transactional = {is_committed}")).await;
+    }
+}
+
+/// A function that used a default lifetime instead of the claim's would free the key early.
+#[tokio::test]
+async fn outcome_is_kept_for_a_lifetime_that_is_longer_than_the_default() {
+    const LIFETIMES: &str = "lease => '1 hour', ttl => '1000 hours', unknown_ttl => '2000 hours'";
+    const RESOLVE: &str =
+        "oncekey.resolve(operation_id, claim_no, 'completed', 'order exists', 'ada', 201) FROM oncekey.list_unknown()";
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.granted(&format!("oncekey.claim('acc-1', 'k', sha256('order'), token => {FIRST}, {LIFETIMES})")).await;
+    db.pass("k", "1 hour").await;
+    for (call, almost, result) in [
+        (finish_call("k", FIRST, "'completed', 201").as_str(), "999 hours", "completed"),
+        (RESOLVE, "999 hours", "completed"),
+        (&finish_call("k", FIRST, "'unknown'"), "1999 hours", "unknown"),
+        ("oncekey.sweep() = 0", "1999 hours", "unknown"),
+        ("true", "1999 hours", "unknown"),
+    ] {
+        db.execute("BEGIN").await;
+        db.assert(call).await;
+        for (time, expected) in [(almost, result), ("2 hours", "claimed")] {
+            db.pass("k", time).await;
+            assert_eq!(db.claim("k").await, expected, "{call}");
+        }
+        db.execute("ROLLBACK").await;
+    }
+}
+
+#[tokio::test]
+async fn gateways_response_and_abandoned_retry_keep_the_lifetimes_of_their_record() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (state, call, lifetime) in [
+        (State::Gateway, format!("oncekey.finish({}, 'completed', 201)", gateway_claim("k", FIRST)), "1000 hours"),
+        (State::Resumed, abandon_call("k", FIRST), "2000 hours"),
+    ] {
+        db.reset(state).await;
+        db.update("k", "ttl_micros = 1000 * 3600e6, unknown_ttl_micros = 2000 * 3600e6").await;
+        db.assert(&call).await;
+        db.assert_record("k", &format!("expires_at - completed_at = '{lifetime}'")).await;
     }
 }

@@ -211,3 +211,14 @@ async fn late_success_finds_its_own_operation_among_others_with_its_first_token(
         assert_eq!(db.effect(&complete_any_attempt_call(key, FIRST, "late")).await.changes, format!("{key} completed"));
     }
 }
+
+/// After the window, another service may have forgotten the operation, so a retry could repeat it there.
+#[tokio::test]
+async fn window_that_ends_during_the_transaction_allows_no_retry() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    db.make("k", State::Resumable).await;
+    db.pass("k", "23 hours").await;
+    db.assert_result(&resume_call("k", SECOND), "unknown").await;
+}

@@ -2,7 +2,7 @@
 
 use crate::calls::{complete, operation_id};
 use crate::fixture::{Shop, SqlClient, Target, targets};
-use crate::records::{Effect, State};
+use crate::records::{Effect, State, is_time_of_call};
 
 fn bind_call(step: &str, operation: &str) -> String {
     format!("oncekey._bind_step({}, {}, '240 hours')", operation_id(step), operation_id(operation))
@@ -123,4 +123,14 @@ async fn steps_share_the_batch_of_a_sweep() {
     db.age_steps("240 hours").await;
     let Effect { answer, changes } = db.effect("oncekey.sweep(2)").await;
     assert_eq!((&*answer, &*changes), ("2", "c deleted, expired deleted"));
+}
+
+#[tokio::test]
+async fn slow_transaction_does_not_shorten_the_fallback_ttl() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    db.place_order("step").await;
+    db.assert(&bind_call("step", "elsewhere")).await;
+    db.assert(&format!("{} FROM oncekey.idempotency_steps", is_time_of_call("check_at - interval '240 hours'"))).await;
 }
