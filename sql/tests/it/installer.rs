@@ -115,3 +115,49 @@ async fn another_schema_has_its_own_functions_and_records() {
         db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing._stats()").await;
     }
 }
+
+#[tokio::test]
+async fn trigger_of_another_schema_does_not_count_as_installed() {
+    let shop = Shop::empty().await;
+    let db = shop.connect().await;
+    db.execute(&"billing".parse::<Schema>().unwrap().install_statement()).await;
+    db.execute(&script()).await;
+    db.assert_error("SELECT oncekey.claim('acc-1', 'k', sha256(''))", &SqlState::INVALID_TRANSACTION_TERMINATION).await;
+}
+
+/// That role's code could run with the privileges of the installer, and read every response.
+#[tokio::test]
+async fn schema_in_which_another_role_can_put_code_is_refused() {
+    let shop = Shop::empty().await;
+    let (db, role) = (shop.connect().await, format!("{}_other", shop.name));
+    db.execute(&format!("CREATE ROLE {role}; CREATE SCHEMA oncekey")).await;
+    let version = "CREATE VIEW oncekey.oncekey_schema AS SELECT 1 AS version, 1 AS oldest_supported_version";
+    for access in [
+        "GRANT CREATE ON SCHEMA oncekey TO PUBLIC",
+        &format!("GRANT CREATE ON SCHEMA oncekey TO {role}"),
+        &format!(
+            "CREATE FUNCTION oncekey.added() RETURNS integer RETURN 1; ALTER FUNCTION oncekey.added OWNER TO {role}"
+        ),
+        &format!("{version}; ALTER VIEW oncekey.oncekey_schema OWNER TO {role}"),
+    ] {
+        db.execute(&format!("BEGIN; {access}")).await;
+        let error = db.client.batch_execute(&script()).await.expect_err(access);
+        assert_eq!(error.code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE), "{access}");
+        db.execute("ROLLBACK").await;
+    }
+    // As a control, the schema is accepted without that access.
+    db.execute(&script()).await;
+}
+
+#[tokio::test]
+async fn default_privileges_of_a_named_role_do_not_allow_triggers_or_foreign_keys() {
+    let shop = Shop::empty().await;
+    let (db, role) = (shop.connect().await, format!("{}_shop", shop.name));
+    db.execute(&format!("CREATE ROLE {role}; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO {role}")).await;
+    db.execute(&script()).await;
+    let tables = "pg_class WHERE relnamespace = 'oncekey'::regnamespace AND relkind IN ('r', 'v')";
+    for (privilege, is_granted) in [("SELECT", true), ("TRIGGER", false), ("REFERENCES", false)] {
+        db.assert(&format!("every(has_table_privilege('{role}', oid, '{privilege}') = {is_granted}) FROM {tables}"))
+            .await;
+    }
+}
