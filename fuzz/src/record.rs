@@ -11,7 +11,7 @@ use crate::sample::neighbor;
 // This encoding is private, and its crate depends on an async runtime and a TLS library. Compiling
 // only the one file keeps the instrumented build small.
 #[allow(dead_code, reason = "only the encoding is used")]
-#[path = "../../crates/redis/src/schema/record.rs"]
+#[path = "../../gateway/crates/redis/src/schema/record.rs"]
 mod redis;
 
 /// A replacement for the item that the included file imports from its crate.

@@ -1,4 +1,4 @@
-"""The page in Django's admin. Its browser test is `crates/gateway/tests/it/exactly_once/django_admin.rs`."""
+"""The page in Django's admin. Its browser test is `gateway/tests/it/exactly_once/django_admin.rs`."""
 
 import os
 import subprocess

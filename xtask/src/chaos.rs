@@ -1,4 +1,4 @@
-//! `cargo xtask chaos`: long runs of the tests in `crates/gateway/tests/it/chaos.rs`.
+//! `cargo xtask chaos`: long runs of the tests in `gateway/tests/it/chaos.rs`.
 
 use std::hash::{BuildHasher as _, RandomState};
 
@@ -36,7 +36,7 @@ impl<'a> Options<'a> {
 
 /// Returns the names in the tests' `topologies!` table.
 fn topologies() -> Vec<&'static str> {
-    let lines = include_str!("../../crates/gateway/tests/it/chaos.rs").lines();
+    let lines = include_str!("../../gateway/tests/it/chaos.rs").lines();
     let table = lines.skip_while(|line| *line != "topologies! {").take_while(|line| *line != "}");
     table.filter_map(|line| Some(line.trim().split_once(": ")?.0)).filter(|name| !name.contains(' ')).collect()
 }

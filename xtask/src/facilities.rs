@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn every_full_disk_test_is_listed() {
-        let source = include_str!("../../crates/gateway/tests/it/faults/postgres/full_disk.rs");
+        let source = include_str!("../../gateway/tests/it/faults/postgres/full_disk.rs");
         let functions = source.split("#[tokio::test]\nasync fn ").skip(1).filter_map(|rest| rest.split_once('('));
         let names: Vec<_> = functions.map(|(name, _)| format!("faults::postgres::full_disk::{name}")).collect();
         assert_eq!(names, PRIVATE_MOUNTS.tests);

@@ -2,7 +2,7 @@
 // Usage: node draw.cjs MERMAID_SCRIPT FILE.mmd...
 
 const fs = require("node:fs");
-const launch = require("../../../crates/gateway/tests/browser/launch.cjs");
+const launch = require("../../../gateway/tests/browser/launch.cjs");
 
 const [mermaidScript, ...files] = process.argv.slice(2);
 
