@@ -46,11 +46,12 @@ pub(crate) fn build() -> Result<Packages> {
     let output = empty_dir(root().join("target/packages"))?;
 
     // The wheel's metadata can only refer to license files next to `pyproject.toml`.
-    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-gateway")?)?;
+    let notices = gateway_dir().join(licenses::THIRD_PARTY_FILE);
+    fs::write(&notices, licenses::third_party_notices("oncekey-gateway")?)?;
     let (cli_wheel, binary) = pgo::build(&maturin, &output)?;
     let archive = archive::build(&binary, &output)?;
     let image = image::build(&binary, &output)?;
-    fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
+    fs::remove_file(notices)?;
     let python_wheel = python::build(&maturin, &output)?;
     let python_source = python::build_source(&maturin, &output)?;
     manifests::package_chart(&output)?;
@@ -147,6 +148,11 @@ fn check_crates() -> Result {
     package.env("CARGO_PROFILE_DEV_DEBUG", "false").env("CARGO_INCREMENTAL", "0");
     package.args(["package", "--locked", "--allow-dirty", "--target-dir"]).arg(target_dir);
     run(package.args(names.flat_map(|name| ["--package", name])))
+}
+
+/// Returns the directory with the command's `pyproject.toml` and license files.
+fn gateway_dir() -> PathBuf {
+    root().join("gateway")
 }
 
 /// Returns an empty directory for intermediate files.

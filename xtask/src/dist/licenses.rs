@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::{copy, file_names, host_target};
+use super::{copy, file_names, gateway_dir, host_target};
 use crate::Result;
-use crate::workspace::{cargo, read, root};
+use crate::workspace::{cargo, read};
 
 /// The generated file with the licenses of the dependencies.
 pub(super) const THIRD_PARTY_FILE: &str = "LICENSE-THIRD-PARTY";
@@ -19,7 +19,7 @@ const LICENSE_WORDS: [&str; 5] = ["license", "licence", "copying", "notice", "un
 /// Copies oncekey's licenses and the generated notices into a directory.
 pub(super) fn copy_to(directory: &Path) -> Result {
     let files = ["LICENSE-APACHE", "LICENSE-MIT", THIRD_PARTY_FILE];
-    files.iter().try_for_each(|file| copy(&root().join(file), &directory.join(file)))
+    files.iter().try_for_each(|file| copy(&gateway_dir().join(file), &directory.join(file)))
 }
 
 /// Lists the crates that are linked into a workspace package, followed by each distinct license text.

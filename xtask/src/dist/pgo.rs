@@ -7,7 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{build_wheel, extract_binary, file_names, host_target, scratch_dir};
+use super::{build_wheel, extract_binary, file_names, gateway_dir, host_target, scratch_dir};
 use crate::workspace::{self, read, root, run};
 use crate::{Result, bench, tools};
 
@@ -22,7 +22,7 @@ pub(super) fn build(maturin: &Path, output: &Path) -> Result<(PathBuf, PathBuf)>
     let counters = scratch_dir("counters")?;
     let linker = root().join("xtask/src/dist/link_instrumented.sh");
     let flags = [format!("-Cprofile-generate={}", counters.display()), format!("-Clinker={}", linker.display())];
-    let instrumented = build_wheel(maturin, root(), WHEEL, &scratch_dir("instrumented")?, &flags)?;
+    let instrumented = build_wheel(maturin, &gateway_dir(), WHEEL, &scratch_dir("instrumented")?, &flags)?;
     run(Command::new(trainer).arg("train").arg(extract_binary(&instrumented)?).env_remove("LLVM_PROFILE_FILE"))?;
     if file_names(&counters)?.is_empty() {
         return Err(format!("the instrumented gateway wrote no profile to {}", counters.display()).into());
@@ -38,7 +38,7 @@ pub(super) fn build(maturin: &Path, output: &Path) -> Result<(PathBuf, PathBuf)>
         return Err(format!("{} shows no executed function of oncekey", profile.display()).into());
     }
 
-    let wheel = build_wheel(maturin, root(), WHEEL, output, &[format!("-Cprofile-use={}", profile.display())])?;
+    let wheel = build_wheel(maturin, &gateway_dir(), WHEEL, output, &[format!("-Cprofile-use={}", profile.display())])?;
     check_names_match(&llvm, &executed)?;
     let binary = extract_binary(&wheel)?;
     Ok((wheel, binary))
