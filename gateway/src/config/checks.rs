@@ -61,6 +61,7 @@ pub(super) fn require_scope(config: &Config) -> Result<(), Diagnostic> {
     );
     Err(match (&section.source, &config.sources.file) {
         (ConfigSource::Default, Some(path)) => Diagnostic::for_file(path, format!("scope: {message}")),
+        (ConfigSource::Default, None) => Diagnostic::without_source("scope", message),
         (source, _) => Diagnostic::new(source, "scope", message),
     })
 }

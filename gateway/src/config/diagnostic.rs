@@ -57,8 +57,8 @@ impl fmt::Display for ConfigSource {
 /// An error or warning about one setting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Diagnostic {
-    /// The source of the offending value.
-    source: ConfigSource,
+    /// The source of the offending value. `None` if a value is missing, and there is no file to point to.
+    source: Option<ConfigSource>,
     /// The key as written. Empty if the diagnostic concerns the whole file.
     key: String,
     /// The problem and the allowed values.
@@ -68,7 +68,12 @@ pub(crate) struct Diagnostic {
 impl Diagnostic {
     /// Creates a diagnostic for `key` at `source`.
     pub(crate) fn new(source: &ConfigSource, key: impl Into<String>, message: impl Into<String>) -> Self {
-        Self { source: source.clone(), key: key.into(), message: message.into() }
+        Self { source: Some(source.clone()), key: key.into(), message: message.into() }
+    }
+
+    /// Creates a diagnostic for a required `key` that nothing sets.
+    pub(super) fn without_source(key: &str, message: String) -> Self {
+        Self { source: None, key: key.to_owned(), message }
     }
 
     /// Creates a diagnostic for a file as a whole.
@@ -79,7 +84,9 @@ impl Diagnostic {
 
 impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", self.source)?;
+        if let Some(source) = &self.source {
+            write!(f, "{source}: ")?;
+        }
         if !self.key.is_empty() {
             write!(f, "{}: ", self.key)?;
         }

@@ -153,6 +153,8 @@ async fn route_without_a_scope_is_refused_on_loopback_too() {
     assert_failure(&served, EXIT_USAGE, &[refusal, "--scope", "auth:HEADER"]);
     assert_failure(&run(&["check-config", gateway.config_file()]), EXIT_USAGE, &[refusal]);
     assert_failure(&run(&["check-config"]), EXIT_USAGE, &["scope: not set"]);
+    let without_file = run(&["serve", "--listen", &gateway.address.to_string()]);
+    assert!(without_file.stderr.starts_with(b"scope: not set"), "{without_file:?}");
     let checked = gateway.run_cli_with_env(&[], &["check"]);
     assert!(checked.status.code() == Some(EXIT_USAGE) && stdout(&checked).contains(refusal), "{checked:?}");
     gateway.process.hang_up().unwrap();
