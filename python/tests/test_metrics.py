@@ -4,8 +4,8 @@ import os
 import re
 from pathlib import Path
 
-from examples import holding, kill
-from harness import PACKAGE, Database, Server, in_background, unique, wait_until
+from tests.support.examples import holding, kill
+from tests.support.harness import PACKAGE, Database, Server, in_background, unique, wait_until
 
 ORDER = {"items": [{"sku": "book", "qty": 1}], "amount": "12.00", "currency": "EUR"}
 

@@ -9,12 +9,12 @@ from importlib import import_module
 from typing import is_typeddict
 
 import pytest
-from harness import Database
 from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.orm import Session
-from test_host import run
 
 import oncekey
+from tests.support.harness import Database
+from tests.support.processes import run
 
 # What each class prints. Add a field only if it cannot hold a key, a header, a body or a password. `*` stands for all
 # of a class's contents.
@@ -61,7 +61,7 @@ def check_classes() -> None:
 def test_every_class_prints_only_reviewed_fields(database: Database) -> None:
     """It runs in another process, because some modules need Django's settings."""
     apps = [f"django.contrib.{name}" for name in ("admin", "auth", "contenttypes")]
-    script = "import sys, django_host; sys.path.append('..'); import test_secrets; test_secrets.check_classes()"
+    script = "import django_host; from tests import test_secrets; test_secrets.check_classes()"
     run(script, database, SETTINGS=json.dumps({"INSTALLED_APPS": apps}))
 
 

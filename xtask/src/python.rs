@@ -123,20 +123,21 @@ pub(crate) fn test_latest_releases() -> Result {
 pub(crate) fn test_crashes() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     let run_long = |arguments: &[&str]| run(pytest(&programs)?.args(arguments).env("ONCEKEYTEST_TIER", "full"));
-    run_long(&["tests/test_recovery.py", "tests/test_long_operations.py"])?;
+    run_long(&["tests/modes/test_recovery.py", "tests/examples/test_long_operations.py"])?;
     // These crash the shared PostgreSQL server, so they run one at a time.
-    run_long(&["--numprocesses=0", "tests/test_crashes.py", "tests/test_payments.py"])
+    run_long(&["--numprocesses=0", "tests/examples/test_orders.py", "tests/examples/test_payments.py"])
 }
 
 /// Protects Wagtail's API and runs Wagtail's own tests of it.
 pub(crate) fn test_wagtail() -> Result {
-    run(pytest_with_requirements("wagtail")?.args(["--numprocesses=0", "tests/wagtail_api.py"]))
+    run(pytest_with_requirements("wagtail")?.args(["--numprocesses=0", "-m", "wagtail", "tests/compatibility"]))
 }
 
 /// Tests the package under uWSGI, and beside libraries that hook into Django and the drivers.
 pub(crate) fn test_addons() -> Result {
     let redis = tools::install_redis()?.join("bin/redis-server");
-    run(pytest_with_requirements("addons")?.arg("tests/addons.py").env("ONCEKEYTEST_REDIS_PROGRAM", redis))
+    let mut pytest = pytest_with_requirements("addons")?;
+    run(pytest.args(["-m", "addons", "tests/compatibility"]).env("ONCEKEYTEST_REDIS_PROGRAM", redis))
 }
 
 /// Runs every recipe for queueing a job through every fault, including the Rust recipe, which is outside the workspace.
@@ -144,7 +145,7 @@ pub(crate) fn test_jobs() -> Result {
     let application = root().join("crates/testkit/apps/graphile");
     run(cargo().current_dir(&application).args(["fmt", "--check"]))?;
     run(cargo().current_dir(&application).args(["build", "--locked", "--target-dir"]).arg(root().join("target/jobs")))?;
-    run(pytest_with_requirements("jobs")?.arg("tests/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
+    run(pytest_with_requirements("jobs")?.arg("tests/docs/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
 }
 
 /// Returns a pytest command whose environment also has the packages of `requirements-NAME.txt`.

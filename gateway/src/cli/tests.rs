@@ -85,7 +85,7 @@ fn check(sample: &Sample) -> Result<(), String> {
         "yaml" if page.ends_with("kubernetes.md") => {
             require(read("deploy/helm/tests/postgres.yaml").ends_with(code), "not the tested Helm values")
         }
-        // The compatibility suite runs all SQL, and `python/tests/test_guides.py` checks all Python.
+        // The compatibility suite runs all SQL, and `python/tests/docs/test_guides.py` checks all Python.
         "sql" | "python" | "text" => Ok(()),
         _ => {
             let mut grep = Command::new("grep");

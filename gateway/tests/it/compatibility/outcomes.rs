@@ -1,7 +1,7 @@
 //! Runs the guide's own clients through a table of faults, against the gateway and each mode of the Python package.
 //!
 //! After each fault, the test counts the orders, and sends the request once more to see whether it can still place one.
-//! The applications are those of `python/tests/test_recovery.py`.
+//! The applications are those of `python/tests/modes/test_recovery.py`.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! The Python package's page in Django's admin, in a browser. `python/tests/test_admin.py` has its other tests.
+//! The Python package's page in Django's admin, in a browser. `python/tests/django/test_projects.py` has its other tests.
 
 use oncekey_testkit::{
     Client, Process, TEST_TIMEOUT, TestRequest, free_address, node, python_with_oncekey, wait_until,

@@ -1,4 +1,4 @@
-//! Places orders and emails their receipts through graphile_worker. `python/tests/test_jobs.py` runs it.
+//! Places orders and emails their receipts through graphile_worker. `python/tests/docs/test_jobs.py` runs it.
 //!
 //! Its arguments are `worker`, or `serve` and a listening socket. `MISTAKE` selects a negative control.
 

@@ -1,6 +1,6 @@
 //! A stalled server gets no further statements, and the store returns when the stall ends (protocol rule D7).
 //!
-//! `python/tests/test_stalled_server.py` tests which waits the shared query counts.
+//! `python/tests/store/test_stalled_server.py` tests which waits the shared query counts.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;

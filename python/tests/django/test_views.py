@@ -1,0 +1,234 @@
+"""What is particular to Django. `apps/django_tests.py` has the tests that run under its own test runner."""
+
+import os
+import socket
+import subprocess
+import sys
+
+import httpx
+import pytest
+
+from tests.support.harness import (
+    APPS,
+    PACKAGE,
+    Database,
+    Route,
+    Server,
+    gunicorn,
+    in_background,
+    is_replay,
+    needs_pool,
+    problem,
+    unique,
+    wait_until,
+)
+
+SEES_TENANT = "sql INSERT INTO entries (tag) SELECT 'a' WHERE current_setting('app.tenant') <> 'acme'"
+
+
+@pytest.mark.parametrize("query", ["", "?charge", "?tenant"])
+def test_atomic_requests_keeps_what_it_would_without_oncekey(django_server: Server, mode: str, query: str) -> None:
+    """With a query, the permission check writes or sets something in the view's transaction before the claim."""
+    database, route = django_server.database, Route(django_server, f"/{mode}/atomic")
+    for steps in [
+        "insert a, nested b, insert c",
+        # REST Framework calls `set_rollback` for an exception, but not for a returned error.
+        "insert a, raise 402",
+        "insert a, return 402",
+        "insert a, violate, raise 409",
+        "insert a, discard, return 409",
+        # These responses query the database while they are rendered.
+        "insert a, discard, lazy 200",
+        "insert a, violate, lazy 409",
+        "insert a, violate-orm, lazy 409",
+        "insert a, task",
+        *([f"insert a, {SEES_TENANT}"] if query == "?tenant" else []),
+    ]:
+        key, plain_key = unique(), unique()
+        plain = django_server.post(f"/plain/atomic{query}", plain_key, steps)
+        first = route.post(key, steps, query)
+        assert first.status_code == plain.status_code < 500, steps
+        assert database.entries(key) == database.entries(plain_key), steps
+        retry = route.post(key, steps, query)
+        assert (retry.status_code, retry.content, is_replay(retry)) == (first.status_code, first.content, True), steps
+        assert database.entries(key) == database.entries(plain_key), steps
+
+
+@pytest.mark.parametrize("query", ["", "?charge"])
+def test_claim_is_committed_outside_the_transaction_of_atomic_requests(django_server: Server, query: str) -> None:
+    database, key = django_server.database, unique()
+    with database.gate() as wait_for_handler:
+        request = in_background(django_server.post, f"/at-most-once/atomic{query}", key, "insert a, wait, crash")
+        wait_for_handler()
+        assert (database.record(key), database.entries(key)) == ("processing", [])
+    assert request.result().status_code == 500
+    assert (database.record(key), database.entries(key)) == ("completed", [])
+
+
+@pytest.mark.parametrize("query", ["", "?charge"])
+def test_waiter_under_atomic_requests_writes_nothing(django_server: Server, mode: str, query: str) -> None:
+    route, key, steps = Route(django_server, f"/{mode}/atomic"), unique(), "insert a, wait"
+    with route.database.gate() as wait_for_handler:
+        first = in_background(route.post, key, steps, query)
+        wait_for_handler()
+        second = in_background(route.post, key, steps, query)
+        wait_until("the waiter", lambda: django_server.metric("oncekey_waiters") == 1)
+    assert (second.result().content, is_replay(second.result())) == (first.result().content, True)
+    assert route.database.entries(key) == (["credit used", "a"] if query else ["a"])
+
+
+@pytest.mark.parametrize("path", ["/transactional", "/transactional/atomic"])
+@pytest.mark.parametrize("ending", ["return 201", "lazy 201"])
+def test_success_after_a_caught_error_of_the_orm_fails(django_server: Server, path: str, ending: str) -> None:
+    key = unique()
+    assert django_server.post(path, key, f"insert a, violate-orm, {ending}").status_code == 500
+    assert (django_server.database.entries(key), django_server.database.record(key)) == ([], None)
+
+
+def test_failed_commit_of_atomic_requests_is_never_a_success(django_server: Server, mode: str) -> None:
+    route, key = Route(django_server, f"/{mode}/atomic"), unique()
+    assert [route.post(key, "insert a, orphan").status_code for _ in range(2)] == [500, 500]
+    assert route.database.entries(key) == []
+
+
+@pytest.mark.parametrize("view", ["function", "async"])
+def test_only_a_transactional_function_rolls_back_after_an_error(django_server: Server, mode: str, view: str) -> None:
+    route, key, failed = Route(django_server, f"/{mode}/{view}"), unique(), unique()
+    assert [is_replay(route.post(key, "insert a, derive charge")) for _ in range(2)] == [False, True]
+    assert route.database.entries(key) == ["a"]
+    assert [route.post(failed, "insert a, crash").status_code for _ in range(2)] == [500, 500]
+    assert route.database.entries(failed) == (["a"] if mode == "at-most-once" else [])
+
+
+def test_at_most_once_view_can_close_its_connection(django_server: Server) -> None:
+    route, key = Route(django_server, "/at-most-once/function"), unique()
+    assert [is_replay(route.post(key, "insert a, close, violate, insert b")) for _ in range(2)] == [False, True]
+    assert route.database.entries(key) == ["a", "b"]
+
+
+def start_with_patient_waiters(database: Database, **environment: str) -> Server:
+    options = '{"duplicate_wait": 60, "store_connections": 1}'
+    return Server(database, gunicorn("django_app:wsgi"), {"OPTIONS": options, **environment})
+
+
+@needs_pool
+def test_neither_a_claim_nor_a_waiter_keeps_a_connection_of_the_pool(database: Database) -> None:
+    with start_with_patient_waiters(database, POOL_SIZE="1") as server:
+        requests = [in_background(server.post, "/meet", "first", "") for _ in range(2)]
+        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+        assert server.post("/meet", "second", "").status_code == 200
+        assert sorted(is_replay(request.result()) for request in requests) == [False, True]
+
+
+@needs_pool
+def test_waiter_gives_way_to_a_request_that_needs_its_connection(database: Database) -> None:
+    with start_with_patient_waiters(database, POOL_SIZE="2") as server:
+        requests = [in_background(server.post, "/meet/connected", "first", "") for _ in range(2)]
+        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+        assert server.post("/meet/connected", "second", "").status_code == 200
+        assert sorted(problem(request.result()) for request in requests) == [(200, None), (409, "in-progress")]
+
+
+def test_requests_that_need_no_connection_share_those_of_oncekey(database: Database) -> None:
+    sessions = "pg_stat_activity WHERE datname = current_database() AND query LIKE '%oncekey%' AND state = 'idle'"
+    with start_with_patient_waiters(database) as server:
+        requests = [in_background(server.post, "/meet", "first", "") for _ in range(4)]
+        wait_until("the waiters", lambda: server.metric("oncekey_waiters") == 3)
+        assert database.count(sessions) <= 1
+        assert server.post("/meet", "second", "").status_code == 200
+        assert [request.result().status_code for request in requests] == [200] * 4
+
+
+def test_action_with_its_own_decorator_uses_its_own_scope(django_server: Server) -> None:
+    key = unique()
+    responses = [django_server.post("/personal", key, "insert a", x_user=user) for user in "aba"]
+    assert [is_replay(response) for response in responses] == [False, False, True]
+
+
+@pytest.mark.parametrize("django_server", ["uvicorn"], indirect=True)
+def test_record_and_hooks_do_not_wait_for_outer_middleware(django_server: Server, mode: str) -> None:
+    route, key = Route(django_server, f"/{mode}"), unique()
+    with route.send(key, "insert a, task", "X-Stall: 1\r\n"):
+        route.database.wait_for_record(key, "completed")
+    wait_until("the hook", lambda: route.database.entries(key) == ["a", "task saw 1"])
+
+
+def test_reads_on_a_viewset_keep_atomic_requests(django_server: Server, mode: str) -> None:
+    assert django_server.client.get(f"/{mode}/atomic").json() == {"in_atomic_block": True}
+
+
+def test_forms_are_compared_by_their_fields(django_server: Server) -> None:
+    headers = {"X-Account": "alice", "Idempotency-Key": unique()}
+    first, retry, other = (
+        django_server.client.post(
+            "/at-most-once/function",
+            headers=headers,
+            data={"tag": tag, "steps": "insert a"},
+            files={"f": bytes(200_000)},
+        )
+        for tag in "aab"
+    )
+    assert (first.status_code, is_replay(retry), problem(other)) == (201, True, (409, "key-reused"))
+
+
+def test_chunked_body_reaches_the_view_and_is_compared(django_server: Server) -> None:
+    def upload(mode: str, key: str, size: int) -> httpx.Response:
+        headers = {"X-Account": "alice", "Idempotency-Key": key, "Content-Type": "multipart/form-data; boundary=a"}
+        return django_server.client.post(f"/{mode}/upload", headers=headers, content=iter([bytes(size)]))
+
+    key = unique()
+    assert upload("plain", key, 101_000).text == "101000"
+    first, retry, other = (upload("at-most-once", key, size) for size in (10, 10, 11))
+    assert (first.text, is_replay(retry), problem(other)) == ("10", True, (409, "key-reused"))
+    assert problem(upload("at-most-once", unique(), 1001)) == (413, "body-too-large")
+
+
+@pytest.mark.parametrize("django_server", ["gunicorn"], indirect=True)
+def test_truncated_upload_leaves_the_key_free(django_server: Server) -> None:
+    """Django does not keep the bytes of an upload this large."""
+    headers = {"X-Account": "alice", "Idempotency-Key": unique(), "Accept-Encoding": "identity"}
+    form = {"data": {"tag": "upload", "steps": "insert a"}, "files": {"f": bytes(200_000)}}
+    request = django_server.client.build_request("POST", "/at-most-once/function", headers=headers, **form)
+    head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
+    with socket.create_connection(django_server.address) as client:
+        client.sendall(f"POST /at-most-once/function HTTP/1.1\r\n{head}\r\n".encode() + request.read()[:150_000])
+        client.shutdown(socket.SHUT_WR)
+        assert b'"retry":"same-key"' in client.makefile("rb").read()
+    assert django_server.client.send(request).status_code == 201
+
+
+def test_pending_write_is_made_when_the_process_exits(database: Database) -> None:
+    script = """
+import django_app
+from oncekey._store.base import Write
+from oncekey.django._store import DjangoStore, get_store
+
+async def insert(connection):
+    await connection.execute("INSERT INTO entries (tag, name) VALUES ('exit', 'written')")
+    return True
+
+DjangoStore._maintain = lambda _: None  # Otherwise it could make the write first.
+get_store(is_in_test_case=False).write_later(Write("operation", insert))
+"""
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), "OPTIONS": "{}"}
+    subprocess.run([sys.executable, "-c", script], cwd=APPS, env=environment, check=True)
+    assert database.entries("exit") == ["written"]
+
+
+@pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
+def test_project_passes_under_djangos_test_runner(vendor: str) -> None:
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE)}
+    environment["DATABASE_URL"] = Database.create(install=False).url() if vendor == "postgresql" else ""
+    result = subprocess.run(
+        [sys.executable, "-m", "django_tests"], cwd=APPS, env=environment, capture_output=True, text=True
+    )
+    assert result.returncode == 0, result.stderr
+    assert "Ran 0 tests" not in result.stderr
+
+
+def test_tenants_of_django_tenants_do_not_share_responses() -> None:
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": Database.create(install=False).url()}
+    command = [sys.executable, "-m", "django", "test", "--settings", "tenants.settings", "tenants.tests"]
+    result = subprocess.run(command, cwd=APPS, env=environment, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+    assert "Ran 3 tests" in result.stderr
