@@ -4,8 +4,11 @@ import os
 import re
 from pathlib import Path
 
-from tests.support.examples import holding, kill
-from tests.support.harness import PACKAGE, Database, Server, in_background, unique, wait_until
+import pytest
+
+from tests.support.faults import holding, kill
+from tests.support.harness import PACKAGE, Database, Server, in_background, is_replay, unique, wait_until
+from tests.support.processes import run
 
 ORDER = {"items": [{"sku": "book", "qty": 1}], "amount": "12.00", "currency": "EUR"}
 
@@ -35,3 +38,19 @@ def test_example_counts_all_workers_and_forgets_a_killed_one(database: Database,
             for worker in re.findall(r"Started server process \[(\d+)\]", server.log()):
                 kill(int(worker))
         wait_until("the gauge", lambda: server.metric("oncekey_executions_in_flight") == 0)
+
+
+@pytest.mark.parametrize("kind", ["gunicorn", "sqlalchemy+asyncpg"])
+def test_missing_directory_for_metrics_loses_only_metrics(
+    database: Database, kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    directory = tmp_path / "metrics"
+    monkeypatch.setenv("PROMETHEUS_MULTIPROC_DIR", str(directory))
+    assert run("import oncekey", database) == ""
+    with Server.start(database, kind, sweep_interval=0.1) as server:
+        assert [is_replay(server.post("/transactional", "key", "insert a")) for _ in range(2)] == [False, True]
+        assert "metrics are being lost" in server.log()
+        directory.mkdir()
+        server.post("/transactional", "other", "insert a")
+        assert server.metric("oncekey_requests_total", outcome="executed") == 1
+        wait_until("the version", lambda: server.metric("oncekey_build_info"))

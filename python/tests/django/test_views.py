@@ -1,27 +1,13 @@
-"""What is particular to Django. `apps/django_tests.py` has the tests that run under its own test runner."""
+"""Django's and REST Framework's views, under gunicorn and uvicorn. `projects` has many more tests of views."""
 
-import os
 import socket
-import subprocess
 import sys
 
 import httpx
 import pytest
 
-from tests.support.harness import (
-    APPS,
-    PACKAGE,
-    Database,
-    Route,
-    Server,
-    gunicorn,
-    in_background,
-    is_replay,
-    needs_pool,
-    problem,
-    unique,
-    wait_until,
-)
+from tests.support.harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
+from tests.support.processes import CREATE_WALLET, run, start_site
 
 SEES_TENANT = "sql INSERT INTO entries (tag) SELECT 'a' WHERE current_setting('app.tenant') <> 'acme'"
 
@@ -106,39 +92,6 @@ def test_at_most_once_view_can_close_its_connection(django_server: Server) -> No
     assert route.database.entries(key) == ["a", "b"]
 
 
-def start_with_patient_waiters(database: Database, **environment: str) -> Server:
-    options = '{"duplicate_wait": 60, "store_connections": 1}'
-    return Server(database, gunicorn("django_app:wsgi"), {"OPTIONS": options, **environment})
-
-
-@needs_pool
-def test_neither_a_claim_nor_a_waiter_keeps_a_connection_of_the_pool(database: Database) -> None:
-    with start_with_patient_waiters(database, POOL_SIZE="1") as server:
-        requests = [in_background(server.post, "/meet", "first", "") for _ in range(2)]
-        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
-        assert server.post("/meet", "second", "").status_code == 200
-        assert sorted(is_replay(request.result()) for request in requests) == [False, True]
-
-
-@needs_pool
-def test_waiter_gives_way_to_a_request_that_needs_its_connection(database: Database) -> None:
-    with start_with_patient_waiters(database, POOL_SIZE="2") as server:
-        requests = [in_background(server.post, "/meet/connected", "first", "") for _ in range(2)]
-        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
-        assert server.post("/meet/connected", "second", "").status_code == 200
-        assert sorted(problem(request.result()) for request in requests) == [(200, None), (409, "in-progress")]
-
-
-def test_requests_that_need_no_connection_share_those_of_oncekey(database: Database) -> None:
-    sessions = "pg_stat_activity WHERE datname = current_database() AND query LIKE '%oncekey%' AND state = 'idle'"
-    with start_with_patient_waiters(database) as server:
-        requests = [in_background(server.post, "/meet", "first", "") for _ in range(4)]
-        wait_until("the waiters", lambda: server.metric("oncekey_waiters") == 3)
-        assert database.count(sessions) <= 1
-        assert server.post("/meet", "second", "").status_code == 200
-        assert [request.result().status_code for request in requests] == [200] * 4
-
-
 def test_action_with_its_own_decorator_uses_its_own_scope(django_server: Server) -> None:
     key = unique()
     responses = [django_server.post("/personal", key, "insert a", x_user=user) for user in "aba"]
@@ -197,38 +150,56 @@ def test_truncated_upload_leaves_the_key_free(django_server: Server) -> None:
     assert django_server.client.send(request).status_code == 201
 
 
-def test_pending_write_is_made_when_the_process_exits(database: Database) -> None:
+def test_execute_wrapper_that_is_added_during_a_request_stays(database: Database) -> None:
+    with start_site(database) as server:
+        assert server.post("/listed?other", "key", "").status_code == 200
+        assert server.client.get("/health").json()["wrappers"] == ["trace"]
+
+
+def test_savepoints_reuse_their_names(database: Database) -> None:
+    """Before PostgreSQL 17, `pg_stat_statements` has an entry for each different statement that this collects."""
     script = """
-import django_app
-from oncekey._store.base import Write
-from oncekey.django._store import DjangoStore, get_store
+import uuid, django_host, oncekey
+from django.db import connection, transaction
+from django.test import Client
 
-async def insert(connection):
-    await connection.execute("INSERT INTO entries (tag, name) VALUES ('exit', 'written')")
-    return True
+def post(path):
+    assert Client().post(path, headers={"Idempotency-Key": uuid.uuid4().hex}).status_code == 200
 
-DjangoStore._maintain = lambda _: None  # Otherwise it could make the write first.
-get_store(is_in_test_case=False).write_later(Write("operation", insert))
+def consume(scope):
+    oncekey.once(connection, transaction.atomic(lambda db: None), scope=scope, key=uuid.uuid4())
+
+def collect(execute, sql, *arguments):
+    if "SAVEPOINT" in sql:
+        statements.add(sql)
+    return execute(sql, *arguments)
+
+for operation, name in [(post, "/listed"), (post, "/transactional"), (consume, "billing")]:
+    statements, counts = set(), []
+    with connection.execute_wrapper(collect):
+        for _ in range(5):
+            operation(name)
+            counts.append(len(statements))
+    assert 0 < counts[0] == counts[-1], (name, counts)
 """
-    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), "OPTIONS": "{}"}
-    subprocess.run([sys.executable, "-c", script], cwd=APPS, env=environment, check=True)
-    assert database.entries("exit") == ["written"]
+    database.execute(CREATE_WALLET)
+    run(script, database)
 
 
-@pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
-def test_project_passes_under_djangos_test_runner(vendor: str) -> None:
-    environment = {**os.environ, "PYTHONPATH": str(PACKAGE)}
-    environment["DATABASE_URL"] = Database.create(install=False).url() if vendor == "postgresql" else ""
-    result = subprocess.run(
-        [sys.executable, "-m", "django_tests"], cwd=APPS, env=environment, capture_output=True, text=True
-    )
-    assert result.returncode == 0, result.stderr
-    assert "Ran 0 tests" not in result.stderr
+@pytest.mark.parametrize("annotation", ["OnlyForTypeCheckers", "django_host.OnlyInStubs", "HttpResponse[int]"])
+def test_annotation_of_a_view_need_not_be_valid_at_run_time(database: Database, annotation: str) -> None:
+    script = f"""
+import django_host
+from django.http import HttpResponse
+from django.test import Client
+from django.urls import path
+from oncekey.django import idempotent
 
+@idempotent(mode="transactional")
+def view(request: {annotation if sys.version_info >= (3, 14) else repr(annotation)}):
+    return HttpResponse(status=201)
 
-def test_tenants_of_django_tenants_do_not_share_responses() -> None:
-    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": Database.create(install=False).url()}
-    command = [sys.executable, "-m", "django", "test", "--settings", "tenants.settings", "tenants.tests"]
-    result = subprocess.run(command, cwd=APPS, env=environment, capture_output=True, text=True)
-    assert result.returncode == 0, result.stderr
-    assert "Ran 3 tests" in result.stderr
+django_host.urlpatterns.append(path("orders", view))
+assert Client().post("/orders", HTTP_IDEMPOTENCY_KEY="key").status_code == 201
+"""
+    run(script, database)

@@ -11,8 +11,7 @@ from typing import Any
 import pytest
 
 from tests.support.docs import JOBS, samples
-from tests.support.examples import IS_FULL
-from tests.support.harness import is_replay, wait_until
+from tests.support.harness import IS_FULL, is_replay, wait_until
 from tests.support.jobs import AFTER_COMMIT, BEFORE_COMMIT, JOB_TIMEOUT, Recipe, Service
 
 OUTBOX_TASK, DJANGO_TABLE, SQLALCHEMY_TABLE = samples(JOBS, "A transactional outbox for Celery")

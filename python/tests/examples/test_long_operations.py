@@ -18,9 +18,11 @@ from itertools import islice
 import httpx
 import pytest
 
-from tests.support.examples import EXAMPLES, IS_FULL, holding, kill, worker_id
+from tests.support.examples import EXAMPLES, worker_id
+from tests.support.faults import holding, kill
 from tests.support.harness import (
     APPS,
+    IS_FULL,
     PACKAGE,
     TIMEOUT,
     Database,

@@ -16,8 +16,9 @@ from itertools import islice, product
 import httpx
 import pytest
 
-from tests.support.examples import IS_FULL, crash_postgresql, cut_connections, holding, kill, start_example, worker_id
-from tests.support.harness import TIMEOUT, Server, is_replay, problem, unique, wait_until
+from tests.support.examples import start_example, worker_id
+from tests.support.faults import crash_postgresql, cut_connections, holding, kill
+from tests.support.harness import IS_FULL, TIMEOUT, Server, is_replay, problem, unique, wait_until
 
 ROUNDS, ORDERS_PER_ROUND = (200, 50) if IS_FULL else (3, 34)
 COPIES = 2

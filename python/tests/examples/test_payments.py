@@ -27,8 +27,19 @@ import pytest
 import uvicorn
 from fastapi.responses import JSONResponse
 
-from tests.support.examples import EXAMPLES, IS_FULL, holding, kill, start_example, worker_id
-from tests.support.harness import PACKAGE, TIMEOUT, Server, in_background, is_replay, problem, unique, wait_until
+from tests.support.examples import EXAMPLES, start_example, worker_id
+from tests.support.faults import holding, kill
+from tests.support.harness import (
+    IS_FULL,
+    PACKAGE,
+    TIMEOUT,
+    Server,
+    in_background,
+    is_replay,
+    problem,
+    unique,
+    wait_until,
+)
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 WAITING_METHODS = ["pm_card_authenticationRequired", "pm_bank_debit"]

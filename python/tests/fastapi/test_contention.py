@@ -12,7 +12,7 @@ import httpx
 import pytest
 
 from tests.support.docs import DOCS, samples
-from tests.support.examples import holding
+from tests.support.faults import holding
 from tests.support.harness import Database, Server, in_background, unique, uvicorn, wait_until
 
 with_control = pytest.mark.parametrize("mode", ["plain", "transactional"])

@@ -29,17 +29,6 @@ from tests.support.harness import DJANGO_SERVERS, TIMEOUT, Database, Route, is_r
 from tests.support.transactional_route import KEY, Db, count_warnings, get_db, serve
 
 
-@pytest.fixture(scope="module")
-def shared_database() -> Database:
-    return Database.create()
-
-
-@pytest.fixture
-def database(shared_database: Database) -> Database:
-    shared_database.execute("TRUNCATE entries, oncekey.idempotency_keys")
-    return shared_database
-
-
 @pytest.fixture
 def engine(database: Database) -> Engine:
     return create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)

@@ -35,17 +35,6 @@ from tests.support.fastapi_routes import (
 from tests.support.harness import Database, is_replay, problem
 
 
-@pytest.fixture(scope="module")
-def shared_database() -> Database:
-    return Database.create()
-
-
-@pytest.fixture
-def database(shared_database: Database) -> Database:
-    shared_database.execute("TRUNCATE entries, oncekey.idempotency_keys, oncekey.idempotency_steps")
-    return shared_database
-
-
 @pytest.fixture
 def engine(database: Database) -> Iterator[Engine]:
     engine = create_engine(database.url("postgresql+psycopg"))

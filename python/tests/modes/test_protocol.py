@@ -224,3 +224,9 @@ def test_requests_are_counted_under_the_gateways_names(route: Route) -> None:
     assert server.metric("oncekey_problems_total", route=route.path, code="key-reused") >= 1
     assert server.metric("oncekey_execution_duration_seconds_count", route=route.path) >= 1
     assert server.metric("oncekey_executions_in_flight") == 0
+
+
+def test_chosen_header_is_part_of_the_fingerprint(tuned: Server) -> None:
+    key = unique()
+    responses = [tuned.post("/transactional", key, "insert order", x_region=region) for region in ("eu", "us")]
+    assert problem(responses[1]) == (409, "key-reused")

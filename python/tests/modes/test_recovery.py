@@ -12,8 +12,7 @@ import requests
 
 from tests.support.clients import Clock, documented_client
 from tests.support.docs import DOCS
-from tests.support.examples import IS_FULL
-from tests.support.harness import Database, Server, is_replay, unique
+from tests.support.harness import IS_FULL, Database, Server, is_replay, unique
 
 # The names in `apps/failures.py`, and their rows in the table.
 FAILURES = {

@@ -1,5 +1,8 @@
 """Transactional routes, on every framework and driver."""
 
+import hashlib
+import uuid
+
 import pytest
 
 from tests.support.harness import (
@@ -162,3 +165,26 @@ def test_records_of_an_at_most_once_route_are_honored(transactional: Route) -> N
         )
         assert problem(transactional.post(key, steps)) == expected
         assert len(database.entries(key)) == (2 if state == "failed" else 1)
+
+
+def test_gateway_option_completes_the_gateways_claim(database: Database, kind: str) -> None:
+    """The claim is made by hand here. The examples' tests use a real gateway."""
+    operation, token = uuid.uuid4(), unique()[:16].encode()
+    database.execute(
+        "INSERT INTO oncekey.idempotency_keys VALUES (%s, 1, now(), now(), now() + '1h', NULL, NULL, 1, 1e9, 1, NULL, "
+        "1, NULL, true, 'processing', %s, %s, 'default', 'static', 'a', 'k', '', 'v3', '', '', '')",
+        *(operation, token, token),
+    )
+    prefix = f"{operation.hex}:1024::"
+    claim = prefix + hashlib.sha256(token + prefix.encode()).hexdigest()
+    with Server.start(database, kind, gateway=True) as server:
+        route = Route(server, "/transactional")
+        assert route.post("direct", "insert order").status_code == 500
+        wait_until("the error", lambda: "has no valid Oncekey-Claim header" in server.log())
+        failed = "insert order, header Oncekey-Outcome:failed, return 200"
+        assert route.post("key", failed, oncekey_claim=claim).status_code == 500
+        first = route.post("key", "insert order, header Oncekey-Outcome:completed, return 402", oncekey_claim=claim)
+        assert (first.status_code, "oncekey-outcome" in first.headers) == (402, False)
+        assert problem(route.post("key", "insert order", oncekey_claim=claim)) == (503, "not-committed")
+    assert database.execute("SELECT response_body FROM oncekey.idempotency_keys") == [(first.content,)]
+    assert (database.entries("direct"), database.entries("key")) == ([], ["order"])

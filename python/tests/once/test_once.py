@@ -1,4 +1,4 @@
-"""`oncekey.once`, for queue consumers. `apps/django_tests.py` has its tests for Django."""
+"""`oncekey.once`, for queue consumers. `django/projects/django_tests.py` has its tests for Django."""
 
 import asyncio
 import hashlib
@@ -16,6 +16,7 @@ import asyncpg
 import psycopg
 import pydantic
 import pytest
+import wrapt
 from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 from prometheus_client import REGISTRY
@@ -457,3 +458,12 @@ def test_decimals_are_the_same_payload_exactly_if_they_are_equal() -> None:
     assert len(pairs) == len(set(values)) == len({payload for _, payload in pairs})
     for number in ("0", "100", "-1.5", "0.00000001", "7" * 100, "1E-5000", "-Infinity", "NaN"):
         assert encode_payload(Decimal(number)) == encode_payload(number)
+
+
+def test_database_objects_can_be_proxies(database: Database) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    with database.connect() as connection, Session(engine) as session:
+        for key, source in enumerate([connection, engine, session, sessionmaker(engine)]):
+            proxy = wrapt.ObjectProxy(source) if not callable(source) else wrapt.CallableObjectProxy(source)
+            assert oncekey.once(proxy, lambda _: "first", scope="a", key=key) == "first"
+            assert oncekey.once(proxy, lambda _: "second", scope="a", key=key) == "first"

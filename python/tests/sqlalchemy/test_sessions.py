@@ -1,6 +1,5 @@
 """What a SQLAlchemy session may do in oncekey's transaction, and the state in which it is left."""
 
-import gc
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
@@ -15,8 +14,6 @@ from sqlalchemy.orm import Mapped, Session, mapped_column
 from sqlalchemy.orm.exc import StaleDataError
 
 import oncekey
-from oncekey._coroutines import run_sync
-from oncekey._drivers import adapt
 from oncekey.fastapi import Idempotency
 from tests.support.entries import INSERT, Base, Entry
 from tests.support.harness import Database, is_replay
@@ -242,18 +239,3 @@ def test_route_keeps_loaded_values_for_middleware_but_no_rolled_back_change(data
         users[0].wallet["eur"] -= 1
         session.commit()
     assert balance(database) == 99
-
-
-def test_own_connections_leave_nothing_in_the_pool(database: Database) -> None:
-    pool = adapt(create_engine(database.url("postgresql+psycopg"), pool_size=1)).separate()
-
-    def count_callbacks_after_reconnecting() -> int:
-        for _ in range(5):
-            connection = run_sync(pool.acquire())
-            assert connection.driver_connection().autocommit
-            run_sync(pool.release(connection, has_failed=True))
-        gc.collect()
-        return sum(type(each) is partial for each in gc.get_objects())
-
-    before = count_callbacks_after_reconnecting()
-    assert count_callbacks_after_reconnecting() < before + 5

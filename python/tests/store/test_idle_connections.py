@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session
 
 from oncekey._store.base import Store
 from oncekey.fastapi import Idempotency
-from tests.support.examples import crash_postgresql, holding
+from tests.support.faults import crash_postgresql, holding
 from tests.support.harness import Database, in_background, is_replay, unique, wait_until
 
 SOURCES: dict[str, Callable[[Database], object]] = {

@@ -13,8 +13,8 @@ from sqlalchemy import MetaData, NullPool, create_engine
 
 import oncekey
 import oncekey.alembic
-from tests.support.examples import holding
-from tests.support.harness import Database, in_background
+from tests.support.faults import holding
+from tests.support.harness import MODE_PATHS, Database, Server, in_background, wait_until
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
@@ -146,3 +146,12 @@ def test_django_leaves_a_current_schema_of_another_role_alone() -> None:
         f"GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
     )
     migrate_django(database.url().replace("postgres@", f"{role}@"))
+
+
+def test_unusable_schema_gives_a_clear_error(kind: str) -> None:
+    database = Database.create(install=False)
+    with Server.start(database, kind) as server:
+        assert [server.post(path, "key", "insert order").status_code for path in MODE_PATHS] == [500, 500]
+        message = "requests with a key will fail: the schema oncekey is missing or outdated; install"
+        wait_until("the check", lambda: message in server.log())
+    assert database.entries("key") == []

@@ -18,7 +18,7 @@ from oncekey import _core
 from oncekey._coroutines import run_sync
 from oncekey._store.stall import StallCheck, StalledError
 from oncekey.fastapi import Idempotency
-from tests.support.examples import cut_connections, holding
+from tests.support.faults import cut_connections, holding
 from tests.support.harness import Database, Server, in_background, problem, unique, wait_until
 from tests.support.postgres import start_servers
 

@@ -1,6 +1,7 @@
 """When a process looks for unknown outcomes, and whom it tells."""
 
 import logging
+import signal
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
@@ -13,6 +14,7 @@ from oncekey._modes.at_most_once import AtMostOnceExecution
 from oncekey._modes.settle import Ending
 from oncekey._options import Settings
 from oncekey._store import base
+from tests.support.harness import Database, Server, in_background, wait_until
 
 
 class TimeIsUpError(Exception):
@@ -76,3 +78,26 @@ def test_unknown_outcome_is_logged_although_the_logger_is_off(
     [record] = caplog.records
     assert (record.name, record.levelname) == ("oncekey", "ERROR")
     assert record.getMessage().startswith("operation 7 on /refunds has an unknown outcome")
+
+
+def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, kind: str) -> None:
+    """The other namespace sweeps the record first, and the processes that report it do not sweep at all."""
+    with Server.start(database, kind) as server, database.gate() as wait_for_handler:
+        in_background(server.post, "/at-most-once", "key", "wait")
+        wait_for_handler()
+        server.signal(signal.SIGKILL)
+    database.pass_time("key", "5 minutes")
+    ((operation_id,),) = database.execute("SELECT id FROM oncekey.idempotency_keys")
+    cause = "the process crashed, or the request took too long"
+    message = f"operation {operation_id} on /at-most-once has an unknown outcome ({cause})"
+    with Server.start(database, kind, namespace="other") as other:
+        other.start_background_work()
+        database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
+        with Server.start(database, kind, sweep_interval=None, sentry=True) as first:
+            first.start_background_work()
+            wait_until("the error", lambda: f"Sentry got: {message}" in first.log())
+        with Server.start(database, kind, sweep_interval=0.1) as second:
+            second.start_background_work()
+            database.execute("SELECT oncekey.claim('alice', 'later', sha256(''), lease => '1 millisecond')")
+            wait_until("a later error", lambda: "has an unknown outcome" in second.log())
+            assert message not in second.log() + other.log()

@@ -11,7 +11,7 @@ from textwrap import indent
 import pytest
 
 from tests.support.docs import DOCS, samples
-from tests.support.examples import holding
+from tests.support.faults import holding
 from tests.support.harness import APPS, PACKAGE, ROOT, Database, Server, in_background, is_replay, uvicorn
 
 SAMPLES = dict(zip(["generic", "async"], samples(DOCS / "upgrade.md", "Alembic"), strict=True))

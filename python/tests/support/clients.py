@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from tests.support.docs import DOCS
-from tests.support.examples import IS_FULL
+from tests.support.harness import IS_FULL
 
 
 class Clock:

@@ -13,7 +13,7 @@ from pathlib import Path
 from celery import Celery
 
 from tests.support.docs import CONSUMERS, samples
-from tests.support.examples import cut_connections, holding, kill
+from tests.support.faults import cut_connections, holding, kill
 from tests.support.harness import PACKAGE, Database, wait_until
 
 # These only shorten the worker's waits, and log the ID of its child.

@@ -28,6 +28,7 @@ APPS = Path(__file__).parents[1] / "apps"
 PACKAGE = Path(oncekey.__file__).parent.parent
 ROOT = PACKAGE.parent
 TIMEOUT = 60
+IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
 
 FASTAPI_DRIVERS = [
     "sqlalchemy+asyncpg",
@@ -38,6 +39,7 @@ FASTAPI_DRIVERS = [
     "psycopg-async",
 ]
 DJANGO_SERVERS = ["gunicorn", "uvicorn"]
+MODE_PATHS = ["/at-most-once", "/transactional"]
 
 needs_pool = pytest.mark.skipif(django.VERSION < (5, 1), reason="Django has no pool yet")
 
@@ -212,6 +214,10 @@ class Server:
         headers = {"x_account": "alice", "idempotency_key": key, **headers}
         sent = {name.replace("_", "-"): value for name, value in headers.items() if value is not None}
         return self.client.post(path, headers=sent, json={"tag": key, "steps": steps})
+
+    def start_background_work(self) -> None:
+        """Sends a protected request, because Django starts nothing while it loads."""
+        self.post("/transactional", unique(), "return 201")
 
     def metric(self, name: str, **labels: str) -> float:
         """Returns the sum of the samples with these labels."""

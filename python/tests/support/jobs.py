@@ -16,9 +16,9 @@ import httpx
 import pytest
 import redis
 
-from tests.support.examples import IS_FULL
 from tests.support.harness import (
     APPS,
+    IS_FULL,
     PACKAGE,
     TIMEOUT,
     Database,

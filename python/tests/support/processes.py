@@ -1,5 +1,6 @@
 """Runs a script or a Django site in a process of its own."""
 
+import json
 import os
 import subprocess
 import sys
@@ -8,6 +9,7 @@ from pathlib import Path
 from tests.support.harness import APPS, PACKAGE, TIMEOUT, Database, Server, gunicorn
 
 CREATE_WALLET = "CREATE TABLE IF NOT EXISTS wallets AS SELECT 1 AS id, 0 AS balance"
+POOL = json.dumps({"OPTIONS": {"pool": {"min_size": 2}}})
 
 
 def run(script: str, database: Database, directory: Path = APPS, **variables: str) -> str:

@@ -8,7 +8,7 @@ use super::Sql;
 use super::sql_records::END_LEASES;
 use crate::server::postgres_url;
 
-const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../python/tests/apps/django_admin.py");
+const PROJECT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../python/tests/django/projects/django_admin.py");
 
 fn claim_call(order: u32) -> String {
     format!(

@@ -1,0 +1,160 @@
+"""The handler's session: its transaction, its isolation level and its loaded objects."""
+
+from collections.abc import Callable, Iterator
+from typing import Annotated, Any
+
+import pytest
+from fastapi import Depends, FastAPI, HTTPException, Request, Security
+from fastapi.responses import JSONResponse
+from fastapi.routing import APIRoute
+from fastapi.security import SecurityScopes
+from fastapi.testclient import TestClient
+from sqlalchemy import Engine, NullPool, create_engine, text
+from sqlmodel import Session
+from starlette.background import BackgroundTask
+
+import oncekey
+from oncekey.fastapi import Idempotency
+from tests.support.fastapi_routes import (
+    KEY,
+    Db,
+    Entry,
+    account,
+    create_order,
+    get_session,
+    post_twice,
+    protect,
+    protect_async,
+)
+from tests.support.harness import Database, unique
+
+
+def test_sqlmodel_handler_works_in_both_modes(database: Database, engine: Engine, mode: str) -> None:
+    assert post_twice(protect(engine, create_order, mode)).json()["name"] == "order"
+    assert database.entries("key") == ["order"]
+
+
+def test_rollback_includes_the_uncommitted_writes_of_authentication(
+    database: Database, engine: Engine, mode: str
+) -> None:
+    def authenticate(session: Db) -> str:
+        session.add(Entry(name="credit used"))
+        session.flush()
+        return "alice"
+
+    def create() -> None:
+        raise HTTPException(400, unique())
+
+    post_twice(protect(engine, create, mode, authenticate), 400)
+    assert database.entries("key") == []
+
+
+def test_overridden_session_carries_the_transaction(database: Database, engine: Engine) -> None:
+    """A test suite binds its sessions to a transaction that it rolls back."""
+    app = protect(engine, create_order, "transactional")
+    with engine.connect() as connection, connection.begin() as outer:
+
+        def get_test_session() -> Iterator[Session]:
+            with Session(connection, join_transaction_mode="create_savepoint") as session:
+                yield session
+
+        app.dependency_overrides[get_session] = get_test_session
+        post_twice(app)
+        outer.rollback()
+    assert (database.entries("key"), database.record("key")) == ([], None)
+
+
+def test_handler_without_oncekeys_session_is_noticed(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
+    def tenant_session(scopes: SecurityScopes) -> Iterator[None]:
+        yield
+
+    def service(session: Annotated[None, Depends(tenant_session)]) -> None: ...
+
+    def under_security(orders: Annotated[None, Security(service, scopes=["orders"])]) -> None: ...
+
+    def start(handler: Callable[..., Any]) -> None:
+        app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+        idempotency.init_app(app)
+        app.post("/", dependencies=[Depends(idempotency.transactional(tenant_session))])(handler)
+        with TestClient(app):
+            pass
+
+    start(service)
+    assert not caplog.text
+    start(create_order)
+    assert "does not depend on tenant_session" in caplog.text
+    with pytest.raises(oncekey.ConfigurationError, match="the same session"):
+        start(under_security)
+
+
+@pytest.mark.parametrize("status", [200, 404])
+@pytest.mark.parametrize("expires", [False, True])
+def test_middleware_can_read_the_user_after_a_rollback(
+    database: Database, engine: Engine, status: int, expires: bool
+) -> None:
+    database.execute("INSERT INTO entries (id, tag, name) VALUES (-1, 'users', 'alice')")
+
+    def get_db() -> Iterator[Session]:
+        with Session(engine, expire_on_commit=expires) as session:
+            yield session
+
+    def authenticate(request: Request, session: Annotated[Session, Depends(get_db)]) -> str:
+        request.state.user = session.get_one(Entry, -1)
+        return request.state.user.name
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=authenticate)
+    idempotency.init_app(app)
+
+    @app.post("/", dependencies=[Depends(idempotency.transactional(get_db))])
+    def create() -> None:
+        if status != 200:
+            raise HTTPException(status)
+
+    @app.middleware("http")
+    async def log_user(request: Request, call_next: Any) -> Any:
+        response = await call_next(request)
+        assert request.state.user.name == "alice"
+        return response
+
+    post_twice(app, status)
+
+
+def test_engine_in_autocommit_mode_suits_only_an_at_most_once_route(database: Database) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), isolation_level="AUTOCOMMIT", poolclass=NullPool)
+    with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
+        TestClient(protect(engine, create_order, "transactional")).post("/", headers=KEY)
+    post_twice(protect(engine, create_order))
+    assert database.entries("key") == ["order"]
+
+
+def test_handler_keeps_its_isolation_level(engine: Engine, mode: str) -> None:
+    def show(session: Db) -> str:
+        return session.scalar(text("SHOW transaction_isolation"))
+
+    serializable = engine.execution_options(isolation_level="SERIALIZABLE")
+    assert post_twice(protect(serializable, show, mode)).json() == "serializable"
+
+
+@pytest.mark.filterwarnings("ignore:Connection is already established")
+def test_isolation_level_is_never_silently_dropped(engine: Engine) -> None:
+    def show(session: Db) -> str:
+        return session.connection(execution_options={"isolation_level": "SERIALIZABLE"}).get_isolation_level()
+
+    with pytest.raises(oncekey.TransactionError, match="isolation level"):
+        TestClient(protect(engine, show, "transactional")).post("/", headers=KEY)
+    serializable = engine.execution_options(isolation_level="SERIALIZABLE")
+    assert post_twice(protect(serializable, show, "transactional")).json() == "SERIALIZABLE"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_commit_leaves_the_handlers_objects_loaded(database: Database, engine: Engine, is_async: bool) -> None:
+    def notify(session: Session, entry: Entry) -> None:
+        session.expunge(entry)  # Now no query can load it.
+        seen.append((entry.name, session.expire_on_commit))
+
+    def create(session: Db) -> JSONResponse:
+        return JSONResponse(None, background=BackgroundTask(notify, session, create_order(session)))
+
+    seen: list[tuple[str, bool]] = []
+    post_twice(protect_async(database, APIRoute, create) if is_async else protect(engine, create, "transactional"))
+    assert seen == [("order", True)]
