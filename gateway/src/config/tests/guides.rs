@@ -4,7 +4,7 @@ use oncekey_testkit::docs::samples;
 
 use super::{load_file, warnings};
 
-/// The settings of the README's command.
+/// The settings of the command in this crate's README.
 const README_SETUP: &str = "[defaults]\nscope = ['authorization']\n";
 
 /// Describes the route that protects the paths without a route of their own, if there is one.
