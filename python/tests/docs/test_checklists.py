@@ -18,7 +18,7 @@ from fastapi import BackgroundTasks, Depends, Request, Response
 from fastapi.responses import JSONResponse
 from sqlalchemy import Engine, NullPool, create_engine, event, text
 from sqlalchemy.exc import IntegrityError, InvalidRequestError, OperationalError
-from sqlalchemy.ext.asyncio import async_sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 import oncekey
@@ -71,7 +71,7 @@ def engine(database: Database) -> Engine:
 def define(sample: str, **names: object) -> Any:
     """Returns the function that a sample defines last."""
     names |= {each.__name__: each for each in (BackgroundTasks, IntegrityError, JSONResponse, LabelRow, OrderRow, text)}
-    names |= {"Any": Any, "Db": Db, "InvitationRow": InvitationRow, "commit_or_flush": commit_or_flush}
+    names |= {"Db": Db, "InvitationRow": InvitationRow, "commit_or_flush": commit_or_flush}
     exec(sample, names)
     return list(names.values())[-1]
 
@@ -117,8 +117,8 @@ def test_then_in_a_loop_gets_each_generated_id(database: Database, then: str, id
     shop, sent = Shop(database, is_async=True), []
     _, sample = samples(PAGE, "Work after the commit")
     sample = sample.replace("lambda row=row: run_in_threadpool(", then)
-    names = {"async_sessionmaker": async_sessionmaker, "async_engine": shop.engine, "partial": partial}
-    invite_all = define(sample, send_invitation=SimpleNamespace(delay=sent.append), **names)
+    names = {"async_sessionmaker": async_sessionmaker, "async_engine": shop.engine, "AsyncSession": AsyncSession}
+    invite_all = define(sample, send_invitation=SimpleNamespace(delay=sent.append), partial=partial, **names)
     shop.sessions = invite_all.__globals__["new_session"]
 
     async def handler(db: shop.Db) -> None:

@@ -34,7 +34,7 @@ from django.http import JsonResponse
 from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
 from sqlalchemy import Engine, event, text
-from sqlalchemy.ext.asyncio import async_sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Session
 import oncekey
@@ -45,7 +45,9 @@ from oncekey.sqlalchemy import commit_or_flush
 class User: id: int
 class NewOrder: sku: str
 class Order: ...
-Db = Any
+class Payout: ...
+class Token: ...
+Db = Session
 app: FastAPI
 INSTALLED_APPS: list[str]
 MIDDLEWARE: list[str]
@@ -129,8 +131,8 @@ def run_fastapi_sample(database: Database, sample: str) -> dict[str, Any]:
         with Session(engine) as session:
             yield session
 
-    names: dict[str, Any] = {"Annotated": Annotated, "Any": Any, "Depends": Depends, "app": FastAPI()}
-    names |= {"User": Any, "NewOrder": Row, "OrderRow": Row, "NewRefund": dict, "Refund": Any}
+    names: dict[str, Any] = {"Annotated": Annotated, "Session": Session, "Depends": Depends, "app": FastAPI()}
+    names |= {"User": Any, "NewOrder": Row, "OrderRow": Row, "NewRefund": dict, "Refund": Any, "Payout": Any, "Token": Any}
     names |= {"current_user": lambda: SimpleNamespace(id=7), "current_account_id": lambda: 7}
     names |= {"Db": Annotated[Any, Depends(get_db)], "get_db": get_db, "engine": engine}
     names |= {"APIRouter": APIRouter, "send_receipt": Mock()}

@@ -28,6 +28,7 @@ from tests.support.fastapi_routes import (
     account,
     create_order,
     dependency,
+    get_session,
     post_twice,
     protect,
     send_twice,
@@ -95,7 +96,8 @@ def test_guides_last_resort_replays_what_a_route_class_has_changed(database: Dat
     app, idempotency = FastAPI(), Idempotency(engine, scope=account)
     app.state.engine, app.router.route_class = engine, MaskingRoute
     idempotency.init_app(app)
-    names = {"app": app, "idempotency": idempotency, "Depends": Depends, "Db": Db, "Any": Any, "oncekey": oncekey}
+    names = {"app": app, "idempotency": idempotency, "Depends": Depends, "oncekey": oncekey}
+    names |= {"Annotated": Annotated, "Session": Session, "get_db": get_session, "Order": Entry}
     names |= {"NewOrder": dict, "OrderRow": Entry, "save_order": lambda db, order: create_order(db).id}
     exec(samples(DOCS / "python/fastapi-synchronous.md")[0], names)
     with TestClient(app) as client:

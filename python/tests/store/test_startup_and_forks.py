@@ -27,9 +27,10 @@ from tests.support.processes import POOL, run, start_site
 # What the READMEs assume that the reader has.
 FASTAPI_CONTEXT = """
 import os
-from typing import Annotated, Any
+from typing import Annotated
 from fastapi import Depends, FastAPI
 from sqlalchemy import create_engine
+from sqlalchemy.orm import Session
 app, engine = FastAPI(), create_engine(os.environ["DATABASE_URL"].replace(":", "+psycopg:", 1))
 NewOrder = dict
 def get_db(): ...
