@@ -1,4 +1,7 @@
-"""Type-checks every Python sample of the documentation, and runs those that set an application up."""
+"""Type-checks every Python sample of the documentation, and runs those that set an application up.
+
+It also checks the links to the documentation in error messages and comments.
+"""
 
 import re
 import subprocess
@@ -45,8 +48,10 @@ from oncekey.sqlalchemy import commit_or_flush
 class User: id: int
 class NewOrder: sku: str
 class Order: ...
-class Payout: ...
-class Token: ...
+class PayoutOut: ...
+class RefundOut: ...
+class TokenOut: ...
+class UserOut: ...
 Db = Session
 app: FastAPI
 INSTALLED_APPS: list[str]
@@ -55,7 +60,7 @@ MIDDLEWARE: list[str]
 NAMES = {
     **dict.fromkeys(["connectable", "engine", "test_engine"], "Engine"),
     **dict.fromkeys(["PayoutDeclined", "refund_wallet"], "Any"),
-    **dict.fromkeys(["LabelRow", "ModelViewSet", "NewRefund", "OrderRow", "Payment", "PaymentRow", "Refund"], "Any"),
+    **dict.fromkeys(["LabelRow", "ModelViewSet", "NewRefund", "OrderRow", "Payment", "PaymentRow"], "Any"),
     **dict.fromkeys(["WalletRow", "current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "debit_wallet", "place_order", "save_order", "send_reminder"], "Any"),
     **dict.fromkeys(["ApiKey", "bank", "bearer", "carrier", "graphql_view", "logger", "require_admin"], "Any"),
@@ -132,9 +137,10 @@ def run_fastapi_sample(database: Database, sample: str) -> dict[str, Any]:
             yield session
 
     names: dict[str, Any] = {"Annotated": Annotated, "Session": Session, "Depends": Depends, "app": FastAPI()}
-    names |= {"User": Any, "NewOrder": Row, "OrderRow": Row, "NewRefund": dict, "Refund": Any, "Payout": Any, "Token": Any}
+    names |= {"NewOrder": Row, "OrderRow": Row, "NewRefund": dict}
+    names |= dict.fromkeys(["User", "PayoutOut", "RefundOut", "TokenOut", "UserOut"], Any)
     names |= {"current_user": lambda: SimpleNamespace(id=7), "current_account_id": lambda: 7}
-    names |= {"Db": Annotated[Any, Depends(get_db)], "get_db": get_db, "engine": engine}
+    names |= {"get_db": get_db, "engine": engine}
     names |= {"APIRouter": APIRouter, "send_receipt": Mock()}
     names["async_engine"] = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
     exec(sample, names)
