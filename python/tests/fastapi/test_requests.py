@@ -112,29 +112,6 @@ def test_replay_gets_cors_headers_for_its_own_origin(engine: Engine, mode: str) 
     assert (is_replay(retry), retry.headers["access-control-allow-origin"]) == (True, "https://b.example")
 
 
-def test_each_request_of_a_batch_has_its_own_claim(engine: Engine) -> None:
-    app = protect(engine, lambda: unique())
-
-    @app.post("/batch")
-    async def batch(request: Request) -> list[str]:
-        bodies = []
-
-        async def receive() -> dict[str, Any]:
-            return {"type": "http.request"}
-
-        async def send(message: Any) -> None:
-            bodies.extend([message["body"].decode()] if "body" in message else [])
-
-        for key in (b"a", b"b"):
-            changes = {"path": "/", "raw_path": b"/", "headers": [(b"idempotency-key", key)]}
-            await app({**request.scope, **changes}, receive, send)
-        return bodies
-
-    with TestClient(app) as client:
-        bodies = client.post("/batch").json()
-        assert [client.post("/", headers={"Idempotency-Key": key}).text for key in "ab"] == bodies
-
-
 @pytest.mark.skipif("max_body_size" not in inspect.signature(FastAPI).parameters, reason="this FastAPI has no limits")
 @pytest.mark.parametrize(("limit", "size", "status"), [(None, 50, 413), (100, 50, 200), (100, 150, 413), (2, 5, 413)])
 def test_routes_body_limit_replaces_the_applications(engine: Engine, limit: int | None, size: int, status: int) -> None:

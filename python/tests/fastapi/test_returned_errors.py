@@ -1,7 +1,7 @@
-"""In FastAPI, an error rolls a transactional route back even if the handler returns it.
+"""In FastAPI, a transactional route rolls back after an error that its handler returns, and after any exception.
 
-`modes/test_transactional.py` checks each status on every driver. These tests check the other ways to answer, and the
-warning.
+`modes/test_transactional.py` checks each status on every driver. These tests check the other ways to end, such as a
+raised redirect or a cancellation, and the warnings.
 """
 
 import asyncio

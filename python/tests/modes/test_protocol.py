@@ -1,4 +1,4 @@
-"""What both modes have in common, on every framework and driver, behind real servers."""
+"""What at-most-once and transactional routes have in common, on every framework and driver, behind real servers."""
 
 import json
 import socket

@@ -1,4 +1,4 @@
-"""A handler that is correct without oncekey stays correct on an at-most-once route.
+"""A handler that is correct without oncekey stays correct on a protected route.
 
 Most tests run twice, and expect the same of the unprotected route as of the at-most-once one.
 """
