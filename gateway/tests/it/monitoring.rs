@@ -147,7 +147,8 @@ fn markdown_files(directory: &Path) -> Vec<PathBuf> {
 /// Distinguishes metrics and recording rules from other names that start with `oncekey`.
 fn is_metric_name(name: &str) -> bool {
     const SQL_NAMES: [&str; 1] = ["oncekey_schema"];
-    let is_rust_path = name.contains("::");
+    let crate_directory = name.trim_start_matches("oncekey_").replace('_', "-");
+    let is_rust_path = name.contains("::") || repo_path("gateway/crates").join(crate_directory).is_dir();
     let is_prefix = name.ends_with('_');
     // Unlike recording rules, Redis keys and URL credentials have no underscore or second colon.
     let is_single_word = !name.contains('_') && name.matches(':').count() == 1;
