@@ -64,12 +64,14 @@ async fn assert_recovers(store: &StoreHandle) {
     granted(&store.claim_until_definite(&claim_for("after")).await);
 }
 
-async fn configure(db: &SqlClient, name: &str, value: &str) {
+async fn configure(url: &str, name: &str, value: &str) {
+    let db = SqlClient::connect_to(url).await;
     db.execute(&format!("ALTER SYSTEM SET {name} = '{value}'")).await;
     db.execute("SELECT pg_reload_conf()").await;
     db.wait_for_count(&format!("SELECT count(*) WHERE current_setting('{name}') = '{value}'"), 1).await;
-    // Commits wait for a standby only after the checkpointer reloads its settings, which CHECKPOINT forces.
-    db.execute("CHECKPOINT").await;
+    // Make the checkpointer reload, because commits wait for a standby only after that. Use a new connection, which
+    // the postmaster accepts once it has signalled every process. The old one could overtake the checkpointer's signal.
+    SqlClient::connect_to(url).await.execute("CHECKPOINT").await;
 }
 
 /// Lowering `synchronous_commit` leaves the old commits waiting, but new ones succeed.
@@ -79,12 +81,12 @@ async fn absent_standby_stalls_until_commits_need_none() {
         let server = start_server(release, "");
         let url = server.url(&migrated(&server).await);
         let (store, db) = (open(&url).await, SqlClient::connect_to(&url).await);
-        configure(&db, "synchronous_standby_names", "absent").await;
+        configure(&url, "synchronous_standby_names", "absent").await;
         assert_processes_stay_few(&store, &db).await;
-        configure(&db, "synchronous_commit", "local").await;
+        configure(&url, "synchronous_commit", "local").await;
         // A waiting commit may hold the row with which the writer confirms replication, so test a heartbeat.
         wait_until("a heartbeat", async || store.heartbeat(samples::owner(), TIMEOUT).await.ok()).await;
-        configure(&db, "synchronous_standby_names", "").await;
+        configure(&url, "synchronous_standby_names", "").await;
         assert_recovers(&store).await;
     }
 }
@@ -152,7 +154,7 @@ async fn promoted_standby_replaces_a_stalled_primary() {
         let database = migrated(&primary).await;
         let standby = Arc::new(primary.standby("second").expect("the standby starts"));
         let db = SqlClient::connect_to(&primary.url(&database)).await;
-        configure(&db, "synchronous_standby_names", "second").await;
+        configure(&primary.url(&database), "synchronous_standby_names", "second").await;
         let proxy = FaultProxy::start(primary.address()).await;
         let store = open(&PostgresServer::url_at(proxy.address(), &database)).await;
         run_blocking(&standby, PostgresServer::promote).await;
