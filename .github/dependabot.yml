@@ -8,13 +8,13 @@ updates:
       rust: {update-types: [minor, patch]}
 
   - package-ecosystem: pip
-    directories: [/crates/testkit/apps, /examples/*]
+    directories: [/testkit/apps, /examples/*]
     schedule: {interval: monthly}
     groups:
       python: {update-types: [minor, patch]}
 
   - package-ecosystem: npm
-    directories: [/crates/testkit/apps, /examples/express]
+    directories: [/testkit/apps, /examples/express]
     schedule: {interval: monthly}
     groups:
       node: {update-types: [minor, patch]}

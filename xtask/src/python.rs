@@ -10,7 +10,7 @@ use crate::{Result, tools};
 
 /// The code that ruff checks, relative to the package's directory.
 const SOURCES: [&str; 5] =
-    [".", "../examples/django", "../examples/fastapi", "../examples/long-operations", "../crates/bench/apps"];
+    [".", "../examples/django", "../examples/fastapi", "../examples/long-operations", "../bench/apps"];
 
 /// The oldest supported and the newest stable Python, with replacements for the pinned packages that do not run on them.
 const OTHER_PYTHONS: [(&str, &[&str]); 2] =
@@ -142,7 +142,7 @@ pub(crate) fn test_addons() -> Result {
 
 /// Runs every recipe for queueing a job through every fault, including the Rust recipe, which is outside the workspace.
 pub(crate) fn test_jobs() -> Result {
-    let application = root().join("crates/testkit/apps/graphile");
+    let application = root().join("testkit/apps/graphile");
     run(cargo().current_dir(&application).args(["fmt", "--check"]))?;
     run(cargo().current_dir(&application).args(["build", "--locked", "--target-dir"]).arg(root().join("target/jobs")))?;
     run(pytest_with_requirements("jobs")?.arg("tests/docs/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
@@ -150,7 +150,7 @@ pub(crate) fn test_jobs() -> Result {
 
 /// Returns a pytest command whose environment also has the packages of `requirements-NAME.txt`.
 fn pytest_with_requirements(name: &str) -> Result<Command> {
-    let requirements = fs::read_to_string(root().join(format!("crates/testkit/apps/requirements-{name}.txt")))?;
+    let requirements = fs::read_to_string(root().join(format!("testkit/apps/requirements-{name}.txt")))?;
     let packages: Vec<_> = requirements.lines().filter(|line| !line.starts_with('#')).collect();
     pytest(&tools::install_python_variant(name, &packages)?.join("bin"))
 }

@@ -15,7 +15,7 @@ const CONFIG_FILE: &str = "/etc/oncekey/oncekey.toml";
 /// The tested files from which the guides print their Rust.
 const RUST_SOURCES: [&str; 5] = [
     "crates/oncekey/tests/it/guides.rs",
-    "crates/testkit/apps/graphile/src/main.rs",
+    "testkit/apps/graphile/src/main.rs",
     "gateway/crates/tower/tests/it/postgres/guide.rs",
     "examples/payment/src/api.rs",
     "examples/payment/src/payments.rs",

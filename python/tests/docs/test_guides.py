@@ -113,7 +113,7 @@ def broken_links(text: str) -> Iterator[str]:
 def test_messages_and_comments_link_to_sections_that_exist() -> None:
     controls = ["docs/missing.md", "docs/upgrade.md#missing"]
     assert list(broken_links(" ".join(controls))) == controls
-    rust = [f"{crates}/src/**/*.rs" for crates in ("crates/*", "gateway", "gateway/crates/*")]
+    rust = [f"{crates}/src/**/*.rs" for crates in ("crates/*", "gateway", "gateway/crates/*", "bench", "testkit")]
     sql = [f"{crates}/src/**/*.sql" for crates in ("crates/*", "gateway/crates/*")]
     for pattern in ("python/oncekey/**/*.py", "python/README.md", *rust, *sql):
         files = list(ROOT.glob(pattern))

@@ -5,7 +5,7 @@ import os
 from tests.support.harness import PACKAGE, ROOT, Database, Server, gunicorn
 
 EXAMPLES = ROOT / "examples"
-TESTKIT_APPS = ROOT / "crates/testkit/apps"
+TESTKIT_APPS = ROOT / "testkit/apps"
 
 
 def start_example(framework: str, **environment: str) -> Server:

@@ -11,8 +11,8 @@ pub(super) fn example(guide: &str, heading: &str, language: &str) -> String {
 pub(super) fn pinned(package: &str) -> String {
     let (registry, name) = package.split_once(':').expect(package);
     let (file, prefix) = match registry {
-        "pypi" => ("crates/testkit/apps/requirements.txt", format!("\n{name}==")),
-        "npm" => ("crates/testkit/apps/package.json", format!("\"{name}\": \"")),
+        "pypi" => ("testkit/apps/requirements.txt", format!("\n{name}==")),
+        "npm" => ("testkit/apps/package.json", format!("\"{name}\": \"")),
         "cargo" => ("Cargo.lock", format!("name = \"{name}\"\nversion = \"")),
         "conda" => ("xtask/src/tools.rs", format!("\"{name}=")),
         _ => return format!("{name} (not pinned)"),

@@ -11,7 +11,7 @@ use crate::server::postgres_url;
 async fn start(database: &str) -> (Process, Client) {
     Example::Express.migrate(database).await;
     let address = free_address().expect("allocate port");
-    let program = Example::Express.read("app.js") + &docs::read("crates/testkit/apps/express_routes.js");
+    let program = Example::Express.read("app.js") + &docs::read("testkit/apps/express_routes.js");
     let mut command = node().expect("Node.js");
     command.args(["--eval", &program]).current_dir(Example::Express.directory());
     command.env("DATABASE_URL", database).env("PORT", address.port().to_string());

@@ -33,7 +33,7 @@ impl Sample {
 /// Panics if the file cannot be read.
 #[must_use]
 pub fn read(path: &str) -> String {
-    std::fs::read_to_string(format!("{}/../../{path}", env!("CARGO_MANIFEST_DIR"))).expect(path)
+    std::fs::read_to_string(format!("{}/../{path}", env!("CARGO_MANIFEST_DIR"))).expect(path)
 }
 
 /// Returns the samples of the README and then those of the book, in reading order.

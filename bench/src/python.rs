@@ -90,7 +90,7 @@ impl Application {
         let address = free_address()?;
         let key_store = Database::start(if keys == "idemgate" { Store::Redis } else { Store::Memory })?;
         python.args(["-B", "-m"]).args(format!("{}{}", self.arguments, address.port()).split(' '));
-        python.current_dir(workspace::root().join("crates/bench/apps")).env("PYTHONHASHSEED", "0");
+        python.current_dir(workspace::root().join("bench/apps")).env("PYTHONHASHSEED", "0");
         python.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", keys);
         python.env("POOL_SIZE", pool_size.to_string()).env("GUNICORN_CMD_ARGS", format!("--threads={pool_size}"));
         python.envs(key_store.address().map(|address| ("REDIS_URL", format!("redis://{address}"))));

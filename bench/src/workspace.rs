@@ -8,7 +8,7 @@ use oncekey_testkit::TempDir;
 use crate::Result;
 
 pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate is in crates/bench")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("this crate is in the workspace")
 }
 
 /// Creates and returns a subdirectory of `target/bench`.
