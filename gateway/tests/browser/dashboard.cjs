@@ -1,5 +1,5 @@
 // Tests the dashboard in Chromium and exits with status 1 at the first failure. The Rust test in
-// tests/it/gateway/dashboard.rs creates the records and runs this script.
+// tests/it/gateway/commands/dashboard.rs creates the records and runs this script.
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");

@@ -1,5 +1,5 @@
 // Checks what the dashboard's overview shows on screen. dashboard.cjs runs these steps before it changes
-// any record, so the figures are those of the requests that tests/it/gateway/dashboard.rs sent.
+// any record, so the figures are those of the requests that tests/it/gateway/commands/dashboard.rs sent.
 
 const assert = require("node:assert/strict");
 

@@ -1,4 +1,4 @@
-// Finds and resolves a recorded 500 in the dashboard. See tests/it/gateway/recorded_errors.rs.
+// Finds and resolves a recorded 500 in the dashboard. See tests/it/gateway/commands/recorded_errors.rs.
 //
 // Usage: node recorded_error.cjs URL SCREENSHOT_DIRECTORY
 

@@ -12,7 +12,7 @@ use serde_json::json;
 use super::PROGRAMS;
 use super::applications::LocalServer;
 use crate::gateway::harness::{Gateway, setup};
-use crate::gateway::scopes::Issuer;
+use crate::gateway::requests::scopes::Issuer;
 
 /// Runs a function of `sdks.py` against the gateway and returns its result.
 async fn call(function: &str, gateway: &Gateway, arguments: &[&str]) -> String {

@@ -1,0 +1,292 @@
+//! Replays the records that each release stored, so that an upgrade cannot lose them.
+//!
+//! A *fixture set* in `tests/stored-formats` holds a snapshot of each store, and the settings and requests
+//! that produced it. Each snapshot has one namespace without encryption and one with it. The stores
+//! run with their clocks set to a fixed date, so the records never expire.
+
+mod record;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use oncekey_core::Scope;
+use oncekey_core::sql::Schema;
+use oncekey_store::{Clock as _, SystemClock};
+use oncekey_testkit::{
+    CountingUpstream, PostgresServer, RawResponse, RedisServer, Release, TempDir, libfaketime, scratch_dir,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::gateway::harness::Gateway;
+
+/// The name and digest of each set. Add a line for each release, and never change an existing one.
+const SETS: [(&str, &str); 1] = [("0.1.0", "822bef746e98e8a55a398af7bbf895a4f5d4a9bfac08aebf39cd2eb13d19207c")];
+
+/// The files that describe the two namespaces of a set.
+const MANIFESTS: [&str; 2] = ["plain.json", "encrypted.json"];
+
+/// The operation in each PostgreSQL snapshot that an application claimed through the SQL interface.
+const SQL_CLAIM: &str = "oncekey.claim('acc-1', 'sql-interface', sha256('order'))";
+
+/// The operation in each PostgreSQL snapshot that an application claimed with a lease and never finished.
+const LEASED_CLAIM: &str = "oncekey.claim('acc-1', 'leased', sha256('order'), lease => '5 minutes')";
+
+/// The store's time when a set is recorded: 2024-01-01T00:00:00Z, in seconds.
+const RECORDED_AT: i64 = 1_704_067_200;
+
+/// The store's time when a set is replayed. All leases have expired by then, but no record has.
+const REPLAYED_AT: i64 = RECORDED_AT + 3600;
+
+#[derive(Debug, PartialEq, Deserialize, Serialize)]
+struct Manifest {
+    /// The configuration file.
+    settings: String,
+    /// The value of `ONCEKEY_KEY_1`.
+    encryption_key: String,
+    operations: Vec<Operation>,
+}
+
+/// A stored operation. In `request` and `body`, each character stands for one byte.
+#[derive(Debug, PartialEq, Deserialize, Serialize)]
+struct Operation {
+    name: String,
+    /// A complete `POST` request.
+    request: String,
+    retry: Retry,
+    /// The original response.
+    response: Response,
+}
+
+/// What happens when an operation's request is repeated.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Retry {
+    Replays,
+    /// The record is `failed`.
+    Executes,
+    Problem(String),
+}
+
+#[derive(Debug, PartialEq, Deserialize, Serialize)]
+struct Response {
+    status: u16,
+    headers: Vec<String>,
+    body: String,
+    trailers: Vec<String>,
+}
+
+impl Response {
+    /// Leaves out the headers that are generated for each delivery.
+    fn new(raw: &RawResponse) -> Self {
+        let lines = |lines: &[(String, String)]| {
+            let generated = ["date", "content-length", "transfer-encoding", "trailer", "idempotent-replayed"];
+            let lines = lines.iter().map(|(name, value)| (name.to_lowercase(), value));
+            let mut lines: Vec<_> = lines.filter(|(name, _)| !generated.contains(&name.as_str())).collect();
+            // Only the order of lines with the same name is significant.
+            lines.sort_by(|(left, _), (right, _)| left.cmp(right));
+            lines.iter().map(|(name, value)| format!("{name}: {value}")).collect()
+        };
+        Self {
+            status: raw.status,
+            headers: lines(&raw.headers),
+            body: to_text(&raw.body),
+            trailers: lines(&raw.trailers),
+        }
+    }
+
+    fn operation_id(&self) -> Option<&str> {
+        self.headers.iter().find_map(|line| line.strip_prefix("oncekey-operation-id: "))
+    }
+}
+
+fn to_text(bytes: &[u8]) -> String {
+    bytes.iter().copied().map(char::from).collect()
+}
+
+fn to_bytes(text: &str) -> Vec<u8> {
+    text.chars().map(|character| u8::try_from(character).expect("one byte per character")).collect()
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Backend {
+    Sqlite,
+    Postgres,
+    Redis,
+}
+
+impl Backend {
+    const fn snapshot_name(self) -> &'static str {
+        match self {
+            Self::Sqlite => "sqlite.sqlite3",
+            Self::Postgres => "postgres.sql",
+            Self::Redis => "valkey.rdb",
+        }
+    }
+}
+
+/// A store whose clock is set to a fixed date.
+enum Store {
+    /// SQLite uses the gateway's clock.
+    Sqlite {
+        directory: TempDir,
+        clock_offset: i64,
+    },
+    Postgres(PostgresServer),
+    Redis(RedisServer),
+}
+
+impl Store {
+    /// Starts a store at `time`. It is empty unless there is a snapshot.
+    fn start(backend: Backend, time: i64, snapshot: Option<&Path>) -> Self {
+        let clock_offset = time - SystemClock.now().as_micros() / 1_000_000;
+        let content = snapshot.map(|file| fs::read(file).expect("read snapshot"));
+        match backend {
+            Backend::Sqlite => {
+                let directory = scratch_dir().expect("create directory");
+                if let Some(content) = content {
+                    fs::write(directory.path().join("oncekey.db"), content).expect("write database");
+                }
+                Self::Sqlite { directory, clock_offset }
+            }
+            Backend::Postgres => {
+                let server = PostgresServer::start_with_clock(Release::V15).expect("start PostgreSQL");
+                server.set_clock(clock_offset).expect("set clock");
+                if let Some(file) = snapshot {
+                    let mut psql = Command::new(server.program("psql"));
+                    psql.args(["--no-psqlrc", "--set=ON_ERROR_STOP=1", "--file"]).arg(file).arg(server.url("postgres"));
+                    let output = psql.output().expect("run psql");
+                    assert!(output.status.success(), "{output:?}");
+                }
+                Self::Postgres(server)
+            }
+            Backend::Redis => {
+                let files = content.as_deref().map(|content| ("dump.rdb", content));
+                Self::Redis(RedisServer::start_with_clock_offset(clock_offset, files.as_slice()).expect("start Valkey"))
+            }
+        }
+    }
+
+    async fn gateway(&self, upstream: &CountingUpstream, settings: &str, environment: &[(&str, &str)]) -> Gateway {
+        let mut environment = environment.to_vec();
+        let (library, offset);
+        let url = match self {
+            Self::Sqlite { directory, clock_offset } => {
+                library = libfaketime().expect("find libfaketime").display().to_string();
+                offset = format!("{clock_offset:+}");
+                environment.extend([("LD_PRELOAD", &*library), ("FAKETIME", &offset)]);
+                environment.push(("FAKETIME_DONT_FAKE_MONOTONIC", "1"));
+                format!("sqlite:{}", directory.path().join("oncekey.db").display())
+            }
+            Self::Postgres(server) => server.url("postgres"),
+            Self::Redis(server) => server.url(),
+        };
+        Gateway::on_store_with_env(&environment, &url, &upstream.url(), settings).await
+    }
+}
+
+fn set_directory(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stored-formats").join(name)
+}
+
+/// Loads one snapshot of a set and repeats the request of each operation.
+async fn replay(set: &Path, backend: Backend) {
+    let store = Store::start(backend, REPLAYED_AT, Some(&set.join(backend.snapshot_name())));
+    if let Store::Postgres(server) = &store {
+        let replay = r#"('completed', 201, '{"link": ["</b>", "</a>"]}', 'order')"#;
+        let check =
+            format!("DO $$ BEGIN ASSERT (SELECT (result, status, headers, body) = {replay} FROM {SQL_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the SQL interface should replay its record");
+        let check = format!("DO $$ BEGIN ASSERT (SELECT result = 'unknown' FROM {LEASED_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the lease should have passed");
+    }
+    for name in MANIFESTS {
+        let file = set.join(name);
+        let manifest: Manifest = serde_json::from_slice(&fs::read(&file).expect("read manifest")).expect("manifest");
+        let upstream = CountingUpstream::start().await;
+        let gateway =
+            store.gateway(&upstream, &manifest.settings, &[("ONCEKEY_KEY_1", &manifest.encryption_key)]).await;
+        let mut executions = 0;
+        for operation in &manifest.operations {
+            let context = format!("{} in {} on {backend:?}", operation.name, file.display());
+            check_retry(&gateway, operation, &context).await;
+            executions += u32::from(operation.retry == Retry::Executes);
+            assert_eq!(upstream.total(), executions, "{context}");
+        }
+        gateway.stop().await;
+    }
+}
+
+async fn check_retry(gateway: &Gateway, operation: &Operation, context: &str) {
+    let request = to_bytes(&operation.request);
+    // A different request is rejected only if the record was found. A webhook has separate keys for each method.
+    if operation.name != "webhook" {
+        let different = gateway.exchange(to_bytes(&operation.request.replacen("POST", "PUT", 1))).await;
+        assert_eq!(different.values("oncekey-problem"), ["key-reused"], "{context}");
+    }
+
+    let raw = gateway.exchange(&request).await;
+    let (response, original) = (Response::new(&raw), &operation.response);
+    assert_eq!(response.operation_id(), original.operation_id(), "{context}: {response:?}");
+    let is_replay = raw.values("idempotent-replayed") == ["true"];
+    match &operation.retry {
+        Retry::Replays => assert_eq!((is_replay, &response), (true, original), "{context}"),
+        Retry::Executes => assert_eq!((is_replay, response.status), (false, original.status), "{context}"),
+        Retry::Problem(code) => assert_eq!(raw.values("oncekey-problem"), [code], "{context}"),
+    }
+}
+
+/// Returns the SHA-256 of the names and contents of a set's files.
+fn digest(set: &Path) -> String {
+    let mut names: Vec<_> = fs::read_dir(set).expect("list set").map(|file| file.expect("file").file_name()).collect();
+    names.sort();
+    let file_digest = |name| Scope::digest(&fs::read(set.join(name)).expect("read file"));
+    let lines: Vec<_> = names.iter().map(|name| format!("{} {}", file_digest(name), name.display())).collect();
+    Scope::digest(lines.join("\n").as_bytes())
+}
+
+async fn replay_all(backend: Backend) {
+    for (name, _) in SETS {
+        replay(&set_directory(name), backend).await;
+    }
+}
+
+#[tokio::test]
+async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
+    let install_and_dump = async |snapshot: Option<&Path>| {
+        let Store::Postgres(server) = Store::start(Backend::Postgres, REPLAYED_AT, snapshot) else { unreachable!() };
+        server.execute("postgres", &Schema::default().install_statement()).await.expect("install");
+        server.dump_schema("postgres").expect("run pg_dump")
+    };
+    let fresh = install_and_dump(None).await;
+    for (name, _) in SETS {
+        let upgraded = install_and_dump(Some(&set_directory(name).join(Backend::Postgres.snapshot_name()))).await;
+        let difference = fresh.iter().zip(&upgraded).find(|(fresh, upgraded)| fresh != upgraded);
+        assert!(fresh == upgraded, "a change since {name} has no `Upgrade`: {difference:#?}");
+    }
+}
+
+#[tokio::test]
+async fn records_of_each_release_replay_from_sqlite() {
+    replay_all(Backend::Sqlite).await;
+}
+
+#[tokio::test]
+async fn records_of_each_release_replay_from_postgres() {
+    replay_all(Backend::Postgres).await;
+}
+
+#[tokio::test]
+async fn records_of_each_release_replay_from_redis() {
+    replay_all(Backend::Redis).await;
+}
+
+#[test]
+fn current_version_has_a_set_and_no_set_was_rewritten() {
+    let version = env!("CARGO_PKG_VERSION");
+    assert!(SETS.iter().any(|(name, _)| *name == version), "add a set for {version}; see docs/internals/testing.md");
+    assert_eq!(fs::read_dir(set_directory("")).expect("list sets").count(), SETS.len(), "list each set in SETS");
+    for (name, expected) in SETS {
+        assert_eq!(digest(&set_directory(name)), expected, "the set {name} was changed; restore its files");
+    }
+}
