@@ -130,13 +130,15 @@ pub(crate) fn test_crashes() -> Result {
 
 /// Protects Wagtail's API and runs Wagtail's own tests of it.
 pub(crate) fn test_wagtail() -> Result {
-    run(pytest_with_requirements("wagtail")?.args(["--numprocesses=0", "-m", "wagtail", "tests/compatibility"]))
+    let mut pytest = pytest_with_requirements("wagtail")?;
+    run(pytest.args(LONG_TIMEOUTS).args(["--numprocesses=0", "-m", "wagtail", "tests/compatibility"]))
 }
 
-/// Tests the package under uWSGI, and beside libraries that hook into Django and the drivers.
+/// Tests the package under nginx, uWSGI and Mangum, and beside libraries that hook into Django and the drivers.
 pub(crate) fn test_addons() -> Result {
     let redis = tools::install_redis()?.join("bin/redis-server");
     let mut pytest = pytest_with_requirements("addons")?;
+    pytest.env("ONCEKEYTEST_NGINX_DIRECTORY", tools::install_nginx()?);
     run(pytest.args(["-m", "addons", "tests/compatibility"]).env("ONCEKEYTEST_REDIS_PROGRAM", redis))
 }
 

@@ -87,8 +87,12 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
 def _read_headers(request: HttpRequest) -> Headers:
     # Read the headers from `META`. Django caches `request.headers` on first use, so using it here would hide later
     # changes to `META` from the view.
-    lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
-    return [(name, _to_bytes(value)) for name, value in lines if name is not None and value is not None]
+    headers = dict(zip(map(_header_name, request.META), request.META.values(), strict=True))
+    # Use the one content type that Django's and REST Framework's parsers use (protocol rule Q9). nginx's `uwsgi_params`
+    # and serverless adapters set both variables, and a body with two types would be compared without being parsed.
+    # nginx also sets an empty `CONTENT_TYPE` if the request has none.
+    headers[b"content-type"] = request.META.get("CONTENT_TYPE", request.META.get("HTTP_CONTENT_TYPE")) or None
+    return [(name, _to_bytes(value)) for name, value in headers.items() if name is not None and value is not None]
 
 
 def _to_bytes(value: object) -> bytes:
@@ -132,13 +136,13 @@ def _load_body(request: HttpRequest) -> bytes:
     return body
 
 
-def _load_chunked_body(variables: dict[str, Any], limit: int) -> bytes:
-    """Reads a chunked body directly from `wsgi.input`, and puts a copy back for the view.
+def _load_body_without_length(variables: dict[str, Any], limit: int) -> bytes:
+    """Reads a chunked or HTTP/2 body that has no `Content-Length` from `wsgi.input`, and puts a copy back for the view.
 
     Under WSGI, Django treats such a body as empty. A view can still read it from `wsgi.input`, so it must be part of
     the fingerprint.
     """
-    if not variables.get("wsgi.input_terminated") or "HTTP_TRANSFER_ENCODING" not in variables:
+    if not variables.get("wsgi.input_terminated"):
         return b""
     try:
         body: bytes = variables["wsgi.input"].read(limit + 1)
@@ -161,7 +165,7 @@ def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
         return None
     body: bytes | None
     try:
-        body = _load_body(request) or _load_chunked_body(request.META, limit)
+        body = _load_body(request) or _load_body_without_length(request.META, limit)
     except (RequestDataTooBig, RawPostDataException):
         # Rebuild the body from its parsed form. Django does not keep the raw bytes of a large upload, or of a body that
         # has already been parsed.
@@ -186,6 +190,10 @@ def _encode_again(request: HttpRequest, parsed: Any) -> bytes | None:
             parts.append((f'name="{name}"; filename="{file.name}"\r\nContent-Type: {file.content_type}', file.read()))
             file.seek(0)
     boundary = (request.content_params or {}).get("boundary", "").encode()
+    if any(b"--" + boundary in head.encode() + content for head, content in parts):
+        # Have these parts compared as raw bytes, like any other ambiguous form (protocol rule F5). A value that was
+        # sent in base64 can contain the boundary, and would look like further fields in a multipart body.
+        return repr(parts).encode()
     template = b"--%s\r\nContent-Disposition: form-data; %s\r\n\r\n%s\r\n"
     return b"".join(template % (boundary, head.encode(), content) for head, content in parts) + b"--%s--" % boundary
 

@@ -10,7 +10,9 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
+import httpx
 import pytest
 from fastapi import Depends, FastAPI, HTTPException
 from fastapi.testclient import TestClient
@@ -19,6 +21,7 @@ from oncekey.fastapi import Idempotency
 from tests.support.harness import (
     APPS,
     FASTAPI_DRIVERS,
+    TIMEOUT,
     Database,
     Server,
     gunicorn,
@@ -27,6 +30,7 @@ from tests.support.harness import (
     uvicorn,
     wait_until,
 )
+from tests.support.jobs import running
 from tests.support.processes import CREATE_WALLET, run, start_site
 
 pytestmark = pytest.mark.addons
@@ -76,6 +80,97 @@ def test_uwsgi_replaces_its_workers(database: Database, environment: dict[str, s
         wait_until("new workers", send_requests)
         assert "NO MERCY" not in server.log()  # uWSGI logs this when it kills a worker that does not exit.
         assert "Segmentation" not in server.log()
+
+
+NGINX_CONFIGURATION = """
+daemon off;
+master_process off;
+user root root;  # The default group does not exist on Debian. Unless it runs as root, nginx ignores this line.
+pid {directory}/pid;
+events {{}}
+http {{
+    access_log off;
+    client_body_temp_path {directory};
+    fastcgi_temp_path {directory};
+    proxy_temp_path {directory};
+    scgi_temp_path {directory};
+    uwsgi_temp_path {directory};
+    server {{
+        listen unix:{directory}/nginx;
+        location / {{
+            include {nginx}/etc/nginx/uwsgi_params;
+            uwsgi_pass unix:{directory}/uwsgi;
+        }}
+    }}
+}}
+"""
+
+
+@pytest.fixture(scope="module")
+def behind_nginx() -> Iterator[httpx.Client]:
+    """A client of Django behind nginx, which speaks uWSGI's own protocol with the stock `uwsgi_params`."""
+    nginx = os.environ["ONCEKEYTEST_NGINX_DIRECTORY"]
+    with tempfile.TemporaryDirectory() as directory:
+        configuration = Path(directory, "nginx.conf")
+        configuration.write_text(NGINX_CONFIGURATION.format(directory=directory, nginx=nginx))
+        transport = httpx.HTTPTransport(uds=f"{directory}/nginx")
+        with (
+            start_uwsgi(Database.create(), f"--socket={directory}/uwsgi"),
+            running([f"{nginx}/sbin/nginx", "-e", "stderr", "-c", str(configuration)], {}),
+            httpx.Client(base_url="http://shop", transport=transport, timeout=TIMEOUT) as client,
+        ):
+            wait_until("nginx", Path(directory, "pid").exists)  # nginx writes this file once it listens.
+            yield client
+
+
+@pytest.mark.parametrize(
+    ("path", "encoding", "first", "retry"),
+    [
+        pytest.param("/form", "data", {"key": "a"}, {"key": "a"}, id="key in a form"),
+        pytest.param("/listed", "json", {"a": 1, "b": 2}, {"b": 2, "a": 1}, id="reordered JSON"),
+        pytest.param("/at-most-once", "files", {"a": b"1"}, {"a": b"1"}, id="new boundary"),
+        pytest.param("/sign-up", "json", {"password": "a"}, {"password": "b"}, id="ignored member"),
+        pytest.param("/sign-up", "data", {"password": "a"}, {"password": "b"}, id="ignored field"),
+    ],
+)
+def test_bodies_are_parsed_behind_nginx_and_uwsgi(
+    behind_nginx: httpx.Client, path: str, encoding: str, first: Any, retry: Any
+) -> None:
+    headers = {} if path == "/form" else {"Idempotency-Key": unique()}
+    bodies = [first, retry, {**first, "other": "1"}]
+    responses = [behind_nginx.post(path, headers=headers, **{encoding: body}) for body in bodies]
+    assert [(each.status_code, is_replay(each)) for each in responses] == [(200, False), (200, True), (409, False)]
+
+
+@pytest.mark.parametrize(("lifespan", "connects"), [("off", False), ("auto", True)])
+def test_mangum_connects_for_unprotected_requests_unless_its_lifespan_is_off(
+    database: Database, lifespan: str, connects: bool
+) -> None:
+    script = """
+import logging, os
+from fastapi import Depends, FastAPI
+from mangum import Mangum
+from sqlalchemy import create_engine, event
+from oncekey.fastapi import Idempotency
+
+engine = create_engine(os.environ["URL"])
+event.listen(engine, "do_connect", lambda *_: logging.warning("new connection"))
+app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "alice")
+idempotency.init_app(app)
+app.get("/")(lambda: None)
+app.post("/", dependencies=[Depends(idempotency.at_most_once())])(lambda: None)
+handler = Mangum(app, lifespan=os.environ["LIFESPAN"])
+
+def send(method):
+    http = {"method": method, "path": "/", "sourceIp": "127.0.0.1"}
+    return handler({"version": "2.0", "headers": {"idempotency-key": "a"}, "requestContext": {"http": http}}, None)
+
+assert [send("GET")["statusCode"] for _ in range(20)] == [200] * 20
+logging.warning("protected requests")
+assert [send("POST")["headers"].get("idempotent-replayed") for _ in range(2)] == [None, "true"]
+"""
+    log = run(script, database, URL=database.url("postgresql+psycopg"), LIFESPAN=lifespan)
+    assert log.partition("protected requests")[0].count("new connection") == (20 if connects else 0)
 
 
 @pytest.fixture

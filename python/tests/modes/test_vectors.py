@@ -52,7 +52,7 @@ def send(engine: Engine, scope: object, key: str, request: dict[str, Any]) -> di
         "type": "http",
         "method": request["method"],
         "path": request["path"],
-        "raw_path": request["path"].encode(),
+        "raw_path": request.get("raw_path", request["path"]).encode(),
         "query_string": request.get("query", "").encode(),
         "headers": [(name.lower().encode(), value.encode()) for name, value in headers],
     }
@@ -85,6 +85,20 @@ def test_fingerprint(engine: Engine, case: dict[str, Any]) -> None:
         assert send(engine, scope, "key", request).get(b"idempotent-replayed") == b"true"
     for request in case["different"]:
         assert send(engine, scope, "key", request).get(b"oncekey-problem") == b"key-reused"
+
+
+@pytest.mark.parametrize(("path", "other", "query"), [("/a?b", "/a?c", ""), ("/a", "/a?", ""), ("/a", "/a?q", "q")])
+def test_paths_that_differ_after_a_decoded_question_mark(engine: Engine, path: str, other: str, query: str) -> None:
+    """Azure Functions decodes `%3F` even in `raw_path`."""
+    scope, request = unique(), {"method": "POST", "path": path, "query": query}
+    send(engine, scope, "key", request)
+    assert send(engine, scope, "key", request | {"path": other}).get(b"oncekey-problem") == b"key-reused"
+
+
+def test_query_in_a_test_clients_raw_path_is_not_part_of_the_path(engine: Engine) -> None:
+    scope, request = unique(), {"method": "POST", "path": "/a", "query": "q=1"}
+    send(engine, scope, "key", request)
+    assert send(engine, scope, "key", request | {"raw_path": "/a?q=1"}).get(b"idempotent-replayed") == b"true"
 
 
 @pytest.mark.parametrize("case", TRANSACTIONS["scopes"], ids=str)

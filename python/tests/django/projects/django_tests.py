@@ -9,10 +9,12 @@ import os
 import re
 import sys
 import uuid
+from base64 import b64encode
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
+from io import BytesIO
 from types import SimpleNamespace
 from typing import Any
 from unittest import mock
@@ -252,6 +254,7 @@ urlpatterns = [
     path("api/function", lambda request: JsonResponse({"id": insert("a")})),
     path("api/transactional", Transactional.as_view()),
     path("at-most-once", AtMostOnce.as_view()),
+    path("notes", idempotent(mode="transactional")(lambda request: JsonResponse(request.POST.dict()))),
     path("transactional", Transactional.as_view()),
     path("sign-up", sign_up),
     path("token/bodiless", idempotent(mode="at_most_once", store_body=False, drop_headers=["X-Token"])(issue_token)),
@@ -603,6 +606,45 @@ class Requests(SignedIn):
         self.client = Client(headers={"Authorization": "Basic c3RhZ2luZzpzZWNyZXQ="})
         assert self.client.get("/api/cart").cookies["oncekey-visitor"]["samesite"] == "Lax"
         assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
+
+    def test_servers_copy_of_the_content_type_changes_nothing(self) -> None:
+        """nginx's `uwsgi_params`, Zappa, apig-wsgi and Azure Functions also set `HTTP_CONTENT_TYPE`."""
+        form = "application/x-www-form-urlencoded"
+        post = partial(self.client.post, "/sign-up", "key=key&username=carol", form)
+        assert post(HTTP_CONTENT_TYPE=form).status_code == 302
+        assert is_replay(post())
+        assert is_replay(post(HTTP_CONTENT_TYPE="text/plain"))  # Middleware has corrected `CONTENT_TYPE`.
+
+    def test_empty_content_type_counts_as_none(self) -> None:
+        post = partial(self.client.generic, "POST", "/api/function", HTTP_IDEMPOTENCY_KEY="key")
+        assert post(CONTENT_TYPE="").status_code == 200
+        assert is_replay(post())
+        assert is_replay(post(CONTENT_TYPE="", HTTP_CONTENT_TYPE="text/plain"))
+        assert post(HTTP_CONTENT_TYPE="text/plain").status_code == 409
+
+    def test_body_without_a_length_is_compared(self) -> None:
+        """Over HTTP/2, for example under Granian, such a body has no `Transfer-Encoding` either."""
+        post = partial(self.client.generic, "POST", "/api/function", HTTP_IDEMPOTENCY_KEY="key")
+        inputs = ({"wsgi.input": BytesIO(body), "wsgi.input_terminated": True} for body in (b"a", b"a", b"b"))
+        assert [post(**each).status_code for each in inputs] == [200, 200, 409]
+
+    @modify_settings(MIDDLEWARE={"prepend": "django.middleware.csrf.CsrfViewMiddleware"})
+    def test_value_in_a_consumed_form_cannot_imitate_another_field(self) -> None:
+        browser = Client(enforce_csrf_checks=True, HTTP_X_CSRFTOKEN="a" * 32)
+        browser.force_login(self.user)
+        browser.cookies["csrftoken"] = "a" * 32
+
+        def post(key: str, parts: bytes) -> tuple[int, bool]:
+            body, content_type = parts + b"\r\n--B--", "multipart/form-data; boundary=B"
+            response = browser.post("/notes", body, content_type, HTTP_IDEMPOTENCY_KEY=key)
+            return response.status_code, is_replay(response)
+
+        head = b'--B\r\nContent-Disposition: form-data; name="%s"\r\n'
+        value = b"hello\r\n" + head % b"plan" + b"\r\nfree"
+        two_fields = head % b"note" + b"\r\n" + value
+        one_field = head % b"note" + b"Content-Transfer-Encoding: base64\r\n\r\n" + b64encode(value)
+        assert [post("a", two_fields), post("a", one_field)] == [(200, False), (409, False)]
+        assert [post("b", one_field), post("b", one_field)] == [(200, False), (200, True)]
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
     def test_guest_keeps_its_scope_when_the_checkout_issues_a_token_cookie_and_a_session(self) -> None:
