@@ -200,7 +200,7 @@ class _OnceCall(TransactionalCall):
         await connection.begin(nested=True)
 
     async def _sweep_if_due(self) -> None:
-        """Deletes expired records, at most once per `sweep_interval` in this process.
+        """Deletes expired records, once per `sweep_interval` in this process, or in each call while there is a backlog.
 
         `once` has no startup or shutdown hook from which to run a background task, so its calls do the sweeping.
         """
@@ -208,7 +208,9 @@ class _OnceCall(TransactionalCall):
         now = time.monotonic()
         if interval and now >= _next_sweep.get(self._settings.schema, now):
             _next_sweep[self._settings.schema] = now + interval.total_seconds()
-            await sweep(self._transact, self._functions, self._settings.namespace)
+            has_backlog = await sweep(self._transact, self._functions, self._settings.namespace)
+            if has_backlog:
+                _next_sweep[self._settings.schema] = now
 
     async def _transact(self, work: Callable[[Connection], Awaitable[T]]) -> T:
         async with transaction(self._source) as connection:

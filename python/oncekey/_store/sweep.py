@@ -10,8 +10,16 @@ from oncekey._drivers.base import Connection
 from oncekey._errors import describe, describe_cause, logger, sqlstate
 from oncekey._store.functions import Functions, Stats
 
-_BATCH_SIZE = 1000
+# Keep each batch small, because deleting a response can write about its size to the WAL. A batch that outlasts
+# `store_timeout` is cancelled, or is mistaken for a stall (protocol rule D7).
+_BATCH_SIZE = 100
 _MAX_BATCHES = 100
+
+# End a sweep only after a batch that deletes fewer records than this. A step whose operation still has a record takes
+# a place in a batch without being deleted, so a backlog can remain although the batch was not full.
+_FEW_RECORDS = 10
+
+_REPORT_BATCH_SIZE = 1000
 
 _UNKNOWN_OUTCOME = (
     "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone resolves it with "
@@ -21,16 +29,18 @@ _UNKNOWN_OUTCOME = (
 Transact = Callable[[Callable[[Connection], Awaitable[Any]]], Awaitable[Any]]
 
 
-async def sweep(transact: Transact, functions: Functions, namespace: str) -> None:
-    """Deletes expired records in batches, and refreshes the gauges. Errors are logged, not raised.
+async def sweep(transact: Transact, functions: Functions, namespace: str) -> bool:
+    """Deletes a limited number of expired records, and refreshes the gauges. Errors are logged, not raised.
+
+    Returns True if a backlog remains, so that the next sweep should not wait for `sweep_interval`.
 
     `transact` calls a function with a connection, and commits what that function has done.
     """
     try:
         for _ in range(_MAX_BATCHES):
-            deleted = await transact(lambda connection: functions.sweep(connection, _BATCH_SIZE))
+            deleted: int = await transact(lambda connection: functions.sweep(connection, _BATCH_SIZE))
             _metrics.records_deleted.add(deleted)
-            if deleted < _BATCH_SIZE:
+            if deleted < _FEW_RECORDS:
                 break
         stats = await transact(lambda connection: functions.stats(connection, namespace))
     except Exception as error:
@@ -39,9 +49,10 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
         if not sqlstate(error).startswith("40"):
             logger.warning("sweep failed: %s", describe(error))
             _metrics.store_up.set(0)
-    else:
-        _metrics.store_up.set(1)
-        _publish(stats)
+        return False
+    _metrics.store_up.set(1)
+    _publish(stats)
+    return deleted >= _FEW_RECORDS
 
 
 def _alert(message: str, *values: object) -> None:
@@ -63,11 +74,13 @@ async def report_unknown(transact: Transact, functions: Functions, namespace: st
     """Logs each new unknown outcome as an error, for error trackers. The database gives each to only one process."""
     try:
         for _ in range(_MAX_BATCHES):
-            operations = await transact(lambda connection: functions.report_unknown(connection, namespace, _BATCH_SIZE))
+            operations = await transact(
+                lambda connection: functions.report_unknown(connection, namespace, _REPORT_BATCH_SIZE)
+            )
             for operation in operations:
                 cause = describe_cause(operation["cause"])
                 _alert(_UNKNOWN_OUTCOME, operation["operation_id"], operation["route"], cause)
-            if len(operations) < _BATCH_SIZE:
+            if len(operations) < _REPORT_BATCH_SIZE:
                 break
     except Exception as error:
         logger.warning("cannot look for unknown outcomes: %s", describe(error))
