@@ -39,12 +39,12 @@ class NewPayment(BaseModel):
 async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
 
-    # 1. Save the payment. A retry gets the same ID and amount, so it charges what was saved.
-    payment_id, cents = await operation.astep("save", db, save_payment, payment, account_id)
+    # 1. Save the payment. Later code uses only this step's result, because a retry's request can differ.
+    payment_id, cents, method = await operation.astep("save", db, save_payment, payment, account_id)
 
     # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
     if await read_status(db, payment_id) != "paid":
-        intent = await charge(db, payment_id, cents, payment.payment_method, operation.derive_key("charge"))
+        intent = await charge(db, payment_id, cents, method, operation.derive_key("charge"))
         if intent.status != "succeeded":
             # The customer or the bank has yet to act. The webhook will place the order.
             response.status_code = 202
@@ -105,8 +105,8 @@ async def receive_event(request: Request, stripe_signature: Annotated[str, Heade
 
 
 async def place_order(db: Db, payment_id: UUID) -> str | None:
-    # The record must outlast Stripe's events, which can be resent for 30 days.
-    return await oncekey.aonce(db, save_order, payment_id, scope="paid", key=payment_id, ttl=timedelta(days=60))
+    # Keep the key forever, because it names a payment, which can be reported again at any time.
+    return await oncekey.aonce(db, save_order, payment_id, scope="paid", key=payment_id, ttl=timedelta(days=36000))
 
 
 async def mark_declined(db: Db, payment_id: UUID) -> None:
@@ -135,7 +135,7 @@ async def read_status(db: Db, payment_id: UUID) -> str | None:
         return await db.scalar(select(PaymentRow.status).filter_by(payment_id=payment_id))
 
 
-async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UUID, int]:
+async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UUID, int, str]:
     # The ID is random, because another application on the same Stripe account may have a payment 7 too.
     payment_id = uuid4()
     db.add(
@@ -147,7 +147,7 @@ async def save_payment(db: Db, payment: NewPayment, account_id: str) -> tuple[UU
             cents=payment.cents,
         )
     )
-    return payment_id, payment.cents
+    return payment_id, payment.cents, payment.payment_method
 
 
 async def save_order(db: Db, payment_id: UUID) -> str | None:

@@ -99,6 +99,8 @@ impl<T> Idempotent<T> {
     /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
     ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
     ///   responses are final.
+    /// - `second` must use only that value, and the rows that it names. A cart or the request can differ in a retry, so
+    ///   reading either could charge for one order and deliver another.
     /// - Both closures have the same error type.
     ///
     /// To charge a card, `second` reads the payment's row, and calls the provider only if it is still pending:
@@ -106,6 +108,7 @@ impl<T> Idempotent<T> {
     /// - Take every parameter from the row, and none from the clock. A provider refuses a key whose parameters change.
     /// - Stop before the provider forgets the key, often after 24 hours. A later call would charge again.
     /// - Answer 202 while the provider has no result, as after a timeout, or its 409 for a concurrent duplicate.
+    /// - Treat a decline as final only if the provider never declines a key that it has charged, or may still charge.
     ///
     /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
     /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.

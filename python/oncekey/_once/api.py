@@ -89,7 +89,7 @@ def once(
     def save_invoice(db: Connection, order_id: int, cents: int) -> int: ...
 
 
-    invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7)
+    invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7, ttl=timedelta(days=36000))
     ```
 
     `database` is an engine, a sessionmaker or a pool, from which the function gets `db`. It can also be `db` itself:
@@ -101,7 +101,8 @@ def once(
     `scope` is the kind of work. Add the tenant or account if two can have the same key, as in `(tenant, "billing")`.
     `key` is an ID, or any text or bytes that are not empty. Only the scope and the key identify the call, so a
     different function with the same pair counts as a duplicate. A key is kept for `ttl`, which must outlast the last
-    redelivery. Inside a resumable route, it is kept for at least that route's `retry_window`.
+    redelivery. A key that names an order or a payment can come up again at any time, so give it the maximum `ttl`, as
+    above. Inside a resumable route, a key is kept for at least that route's `retry_window`.
 
     A duplicate must have the same `args`. They can contain bytes, JSON types, UUIDs, decimals, dates, dataclasses and
     Pydantic models. To compare another value of those types instead of `args`, pass it as `payload`. To compare

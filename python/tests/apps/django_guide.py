@@ -72,16 +72,14 @@ def graphql_view(request: Any) -> JsonResponse:
 
 views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
-views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
-views |= {"carrier": Mock(), "bank": Mock(), "logger": Mock()}
+views |= {"place_order": partial(save_order, connection)}
+views |= {"bank": Mock(), "logger": Mock()}
 views |= {"graphql_view": graphql_view, "timedelta": timedelta, "ApiKey": Mock(), "bearer": Mock()}
 exec("\n".join(view_samples), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
     path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
-    path("withdrawals", views["withdraw"]),
     path("submit", views["submit_order"]),
-    path("shipments", views["ship"]),
     path("orders", views["create_order"]),
     path("orders/<order_id>/refund", views["refund"]),
     path("graphql", views["graphql"]),
@@ -99,22 +97,6 @@ for target in ("/api/orders", "/submit", "/orders", "/orders/1/refund"):
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
 views["bank"].refund.assert_called_once_with("1")
 views["test_retry_is_replayed"](SimpleNamespace(client=client))
-
-# The carrier's first answer is lost. The retry sends it the same order and key, and a third request is a replay.
-buy_label = views["carrier"].buy_label
-buy_label.side_effect = [TimeoutError, "label"]
-responses = [client.post("/shipments", {"name": "parcel"}, headers={"Idempotency-Key": "parcel"}) for _ in range(3)]
-assert [response.status_code for response in responses] == [500, 201, 201]
-assert buy_label.call_args_list == [buy_label.call_args] * 2
-assert responses[2].json() == {"order": Group.objects.get(name="parcel").pk, "label": "label"}
-
-# The bank's timeout refunds nothing. Its decline is refunded once, and is final.
-views |= {"PayoutDeclined": LookupError, "debit_wallet": save_order, "refund_wallet": Mock()}
-views["bank"].pay_out.side_effect = [TimeoutError, LookupError]
-responses = [client.post("/withdrawals", {"name": "payout"}, headers={"Idempotency-Key": "payout"}) for _ in range(3)]
-results = [(each.status_code, each.get("Idempotent-Replayed")) for each in responses]
-assert results == [(500, None), (402, None), (402, "true")], results
-views["refund_wallet"].assert_called_once()
 
 # A GraphQL error rolls the mutation back, and only the success is replayed.
 faults: list[dict[str, str]] = [{"X-Statement": "SELECT 1 / 0"}, {"X-Busy": "1"}, {}, {}]

@@ -34,6 +34,8 @@ class Handlers:
     db: Any
     execute: Callable[[str], object]  # Runs a statement on `db`.
 
+    Declined = DeclinedError
+
     def run(self, name: str) -> tuple[int, dict[str, str]]:
         """Runs a handler, and returns the status and the headers of its response."""
         try:
@@ -60,12 +62,12 @@ class Handlers:
         self.transfer(operation.derive_key("charge"))
 
     def debit_then_payout(self, operation: oncekey.Operation) -> None:
-        """Uses the guide's `send_or_refund`."""
-        guide = {"oncekey": oncekey, "bank": self, "PayoutDeclined": DeclinedError, "refund_wallet": self.refund}
-        exec(os.environ["SEND_OR_REFUND"], guide)
+        """Calls the bank and compensates in one step, with the guide's `charge_or_cancel`."""
+        guide = {"operation": operation, "provider": self, "cancel_order": self.refund}
+        exec(os.environ["CHARGE_OR_CANCEL"], guide)
         operation.step("debit", self.db, self.book)
         self.stop_at("between")
-        if not operation.step("send", self.db, guide["send_or_refund"], 7):
+        if not operation.step("send", self.db, guide["charge_or_cancel"], {"id": 7, "card": "", "cents": CENTS}):
             self.decline()
 
     def debit_then_payout_outside_a_step(self, operation: oncekey.Operation) -> None:
@@ -108,8 +110,8 @@ class Handlers:
     def refund(self, db: object, payout_id: int) -> None:
         self.execute(f"INSERT INTO ledger VALUES ('{self.account}', {-self.cents})")
 
-    def pay_out(self, payout_id: int, idempotency_key: str) -> None:
-        self.transfer(idempotency_key)
+    def charge(self, card: str, cents: int, idempotency_key: str) -> Any:
+        return self.transfer(idempotency_key, cents)
 
     def transfer(self, key: str, cents: int | None = None) -> Any:
         """Stands in for the bank, which remembers the keys of its transfers. Returns a transfer's ID and amount."""

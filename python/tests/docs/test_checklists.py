@@ -27,7 +27,7 @@ from oncekey.sqlalchemy import commit_or_flush
 from tests.support.consumers import start_worker
 from tests.support.docs import DOCS, samples
 from tests.support.harness import Database, in_background, is_replay, wait_until
-from tests.support.processes import run
+from tests.support.processes import CREATE_WALLET, run
 from tests.support.sessions import Shop, Wallet
 from tests.support.transactional_route import KEY, Db, serve
 
@@ -327,13 +327,14 @@ def test_error_keeps_its_rows_only_with_a_savepoint(
 def test_import_in_django_needs_atomic_around_each_save(database: Database) -> None:
     script = """
 import logging as logger, os, django_host, oncekey, pytest
-from django.db import models, transaction
+from django.db import IntegrityError, models, transaction
 from django.http import HttpResponse
 from django.test import Client
 from django.urls import path
 from oncekey.django import idempotent
 
 class Payment(models.Model):
+    wallet = models.ForeignKey(django_host.Wallet, models.PROTECT)
     amount = models.IntegerField()
     class Meta:
         app_label, db_table = "django_host", "payments"
@@ -341,7 +342,8 @@ class Payment(models.Model):
 @transaction.non_atomic_requests
 @idempotent(mode="transactional")
 def view(request):
-    import_payments(request.POST["amounts"])
+    # The amount 9 is for a wallet that does not exist.
+    import_payments([{"wallet": 2 if each == "9" else 1, "amount": each} for each in request.POST["amounts"]])
     return HttpResponse(status=201)
 
 def post(sample, amounts):
@@ -355,11 +357,65 @@ with pytest.raises(oncekey.TransactionError, match="around the one write.*atomic
 with pytest.raises(transaction.TransactionManagementError, match="around the one write.*atomic"):
     post("PLAIN", "12x45")
 assert [post("WRONG", "1234x") for _ in range(2)] == [(201, False, 0), (201, True, 0)]
-assert [post("RIGHT", "12x4x") for _ in range(2)] == [(201, False, 3), (201, True, 3)]
+with pytest.raises(IntegrityError, match="foreign key"):
+    post("UNCHECKED", "1294")
+assert [post("RIGHT", "12x94x") for _ in range(2)] == [(201, False, 3), (201, True, 3)]
 """
-    database.execute("CREATE TABLE payments (id serial PRIMARY KEY, amount integer)")
+    database.execute(
+        f"{CREATE_WALLET}; ALTER TABLE wallets ADD PRIMARY KEY (id);"
+        "CREATE TABLE payments (id serial, wallet_id integer REFERENCES wallets INITIALLY DEFERRED, amount integer)"
+    )
     right, wrong = samples(DJANGO_PAGE, "Rollbacks and caught errors")
-    run(script, database, RIGHT=right, WRONG=wrong, PLAIN=right.replace("with transaction.atomic()", "if True"))
+    plain, unchecked = wrong.replace("with transaction.atomic()", "if True"), right.replace("payment.full_clean()", "")
+    run(script, database, RIGHT=right, WRONG=wrong, PLAIN=plain, UNCHECKED=unchecked)
+
+
+# Defines `post_twice`, which serves a view in `atomic_requests` mode or in transactional mode.
+DJANGO_MODES = """
+import os, uuid, django_host
+from unittest.mock import Mock
+from django.db import transaction
+from django.http import JsonResponse
+from django.test import Client
+from django.urls import path
+from oncekey.django import idempotent
+
+def post_twice(view, mode):
+    key = uuid.uuid4().hex
+    if mode == "transactional":
+        view = transaction.non_atomic_requests(idempotent(mode=mode)(view))
+    django_host.urlpatterns.append(path(f"listed/{key}", view))
+    client = Client(raise_request_exception=False, HTTP_IDEMPOTENCY_KEY=key)
+    return [client.post(f"/listed/{key}").status_code for _ in range(2)]
+"""
+
+
+def test_hook_after_a_failed_one_runs_only_with_robust(database: Database) -> None:
+    script = """
+for mode in ("atomic_requests", "transactional"):
+    for option, receipts in [("robust=True", 1), ("", 0)]:
+        exec(os.environ["SAMPLE"].replace("robust=True", option))
+        bill, send_receipt = Mock(delay=Mock(side_effect=ConnectionError)), Mock()
+        _, retry = post_twice(lambda request: announce(7) or JsonResponse({}), mode)
+        assert (retry, send_receipt.delay.call_count) == (200, receipts), (mode, option)
+"""
+    run(DJANGO_MODES + script, database, SAMPLE=samples(DJANGO_PAGE, "Work after the commit")[0])
+
+
+def test_preview_under_atomic_requests_needs_set_rollback(database: Database) -> None:
+    script = """
+def place_order(request):
+    django_host.deposit(request)
+    return Mock(cents=10)
+
+cases = [("transactional", True, 0), ("atomic_requests", True, 0), ("atomic_requests", False, 20)]
+for mode, rolls_back, balance in cases:
+    exec(os.environ["SAMPLE"].replace("(True)", f"({rolls_back})"))
+    assert post_twice(preview_order, mode) == [200, 200]
+    assert django_host.Wallet.objects.get().balance == balance, mode
+"""
+    database.execute(CREATE_WALLET)
+    run(DJANGO_MODES + script, database, SAMPLE=samples(DJANGO_PAGE, "Errors and early returns")[0])
 
 
 def test_preview_commits_nothing_and_leaves_the_key_free(database: Database, engine: Engine) -> None:

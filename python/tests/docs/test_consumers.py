@@ -28,12 +28,15 @@ def worker(database: Database, tmp_path: Path) -> Iterator[Worker]:
         yield worker
 
 
+def pass_ten_years(database: Database) -> None:
+    database.execute("UPDATE oncekey.idempotency_keys SET expires_at = expires_at - interval '10 years'")
+
+
 def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
     results = [worker.result(worker.bill(order_id)) for order_id in (7, 7, 8)]
     assert (results, worker.invoices()) == ([1, 1, 2], [(1, 7), (2, 8)])
-    # The guide's webhook queues this task for every delivery, and Stripe resends events for 30 days.
-    kept = "SELECT count(*) FROM oncekey.idempotency_keys WHERE expires_at > now() + interval '30 days'"
-    assert worker.database.execute(kept) == [(2,)]
+    pass_ten_years(worker.database)
+    assert worker.result(worker.bill(7)) == 1
 
 
 def test_children_do_not_share_the_installers_connection(database: Database, tmp_path: Path) -> None:
@@ -209,7 +212,21 @@ def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:
     for invoice_id in (7, 7, 8, 8):
         with suppress(TimeoutError):
             names["remind"](invoice_id)
+        pass_ten_years(database)
     assert sent == [7, 8]
+
+
+@pytest.mark.parametrize(("namespaces", "calls"), [(["shop-a", "shop-b"], 2), (["default", "default"], 1)])
+def test_shops_that_share_a_provider_need_their_own_namespaces(namespaces: list[str], calls: int) -> None:
+    keys_at_provider = set()
+
+    def call_provider(db: object) -> None:
+        keys_at_provider.add(oncekey.current_operation().derive_key("email"))
+
+    for namespace in namespaces:
+        with Database.create().connect() as connection:
+            oncekey.once(connection, call_provider, scope="billing", key=7, namespace=namespace)
+    assert len(keys_at_provider) == calls
 
 
 def test_webhooks_retry_queues_its_task_after_an_outage_of_the_broker(database: Database) -> None:
@@ -225,5 +242,6 @@ def test_webhooks_retry_queues_its_task_after_an_outage_of_the_broker(database: 
     exec(samples(JOBS, "Queue a task from a webhook")[0], names)
     with pytest.raises(ConnectionError):
         names["handle_payment"](7, 1200)
+    pass_ten_years(database)
     names["handle_payment"](7, 1200)
     assert (database.entries("7"), bill.delay.call_count, control.delay.call_count) == (["paid"], 2, 1)

@@ -3,6 +3,7 @@
 It also checks the links to the documentation in error messages and comments.
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -38,7 +39,6 @@ from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
 from sqlalchemy import Engine, event, text
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
-from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Session
 import oncekey
 import oncekey.fastapi
@@ -59,12 +59,11 @@ MIDDLEWARE: list[str]
 """
 NAMES = {
     **dict.fromkeys(["connectable", "engine", "test_engine"], "Engine"),
-    **dict.fromkeys(["PayoutDeclined", "refund_wallet"], "Any"),
     **dict.fromkeys(["LabelRow", "ModelViewSet", "NewRefund", "OrderRow", "Payment", "PaymentRow"], "Any"),
     **dict.fromkeys(["WalletRow", "current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "debit_wallet", "place_order", "save_order", "send_reminder"], "Any"),
-    **dict.fromkeys(["ApiKey", "bank", "bearer", "carrier", "graphql_view", "logger", "require_admin"], "Any"),
-    **dict.fromkeys(["grant_credits", "revoke_credits"], "Any"),
+    **dict.fromkeys(["ApiKey", "bank", "bearer", "graphql_view", "logger", "require_admin"], "Any"),
+    **dict.fromkeys(["IntegrityError", "grant_credits", "revoke_credits"], "Any"),
     **dict.fromkeys(["bolt", "bolt_handler", "flask", "InvitationRow", "async_engine", "send_invitation"], "Any"),
     **dict.fromkeys(["bill", "mark_as_paid", "Base", "celery", "queue"], "Any"),
     **dict.fromkeys(["email_receipt", "take_receipt", "delete_receipt"], "Any"),
@@ -84,6 +83,9 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages.remove(
         DOCS / "python/long-operations.md"
     )  # `examples/test_long_operations.py` runs its samples, as part of the example.
+    # The samples of these pages continue each other, so their tests run them together.
+    pages.remove(DOCS / "python/payouts.md")
+    pages.remove(DOCS / "python/resumable.md")
     pages.remove(ROOT / "docs/reference/python.md")  # It has signatures, which come from the package.
     found = [sample for page in pages if not page.stem.endswith("tutorial") for sample in samples(page)]
     found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
@@ -91,7 +93,9 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     found = [sample for sample in found if sample not in samples(JOBS, "PgQueuer for asyncpg")]
     control = "oncekey.once(engine, lambda db, cents: cents, scope='a', key='b')"
     for number, sample in enumerate([control, *found]):
-        names = [f"{name}: {kind}\n" for name, kind in NAMES.items() if f"def {name}(" not in sample]
+        names = [
+            f"{name}: {kind}\n" for name, kind in NAMES.items() if not re.search(rf"(def|import) {name}\b", sample)
+        ]
         (tmp_path / f"sample_{number}.py").write_text(f"{CONTEXT}{''.join(names)}{sample}")
     mypy = [sys.executable, "-m", "mypy", "--cache-dir", ROOT / "target/python/mypy", tmp_path]
     report = subprocess.run(mypy, cwd=PACKAGE, capture_output=True, text=True).stdout
@@ -219,6 +223,11 @@ def test_django_samples_replay() -> None:
         *samples(DOCS / "python/graphql.md"),
     ]
     subprocess.run([sys.executable, APPS / "django_guide.py", url, *found, *samples(guide, "Test it")], check=True)
+
+
+def test_each_rule_for_resumable_routes_prevents_its_mistake() -> None:
+    environment = os.environ | {"DATABASE_URL": Database.create(install=False).url()}
+    subprocess.run([sys.executable, APPS / "django_resumable_guide.py"], env=environment, check=True)
 
 
 def test_payment_samples_are_the_code_of_the_example() -> None:

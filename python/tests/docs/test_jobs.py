@@ -155,7 +155,7 @@ def test_failing_job_lets_the_next_one_pass_and_runs_again(recipe: Recipe) -> No
 
 
 @recipes(
-    procrastinate("psycopg").changed(", retry=RetryStrategy(linear_wait=10)", ""),
+    procrastinate("psycopg").changed(", retry=RetryStrategy(max_attempts=10, exponential_wait=3)", ""),
     full=[PGQUEUER.changed(', executor_factory=retrying, on_failure="hold"', "")],
 )
 def test_control_without_retries_drops_a_failing_job(recipe: Recipe) -> None:
@@ -164,6 +164,21 @@ def test_control_without_retries_drops_a_failing_job(recipe: Recipe) -> None:
         with service.workers():
             service.wait_for_jobs()
         assert (service.failures(), service.emails()) == (1, [])
+
+
+@pytest.mark.parametrize("fault", ["raises", "dies"])
+def test_procrastinate_keeps_a_job_as_failed_after_its_tenth_attempt(fault: str) -> None:
+    with Service(procrastinate("psycopg").changed(", exponential_wait=3", "")) as service:
+        service.order(fault)
+        if fault == "dies":
+            service.database.execute("UPDATE procrastinate_jobs SET attempts = 9")
+            with service.workers():
+                wait_until("the failure", service.failures)
+            service.pass_time()
+        with service.workers():
+            service.wait_for_jobs()
+        assert service.failures() == (10 if fault == "raises" else 1)
+        assert service.database.count("procrastinate_jobs WHERE task_name = 'send_receipt' AND status = 'failed'") == 1
 
 
 @recipes(procrastinate("psycopg"), full=ALL)

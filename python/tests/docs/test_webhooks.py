@@ -43,6 +43,14 @@ def test_payment_in_two_events_is_granted_once_and_keeps_both_refunds(database: 
     assert deliver_each_event_twice(database, HANDLER) == (1, 2)
 
 
+@pytest.mark.parametrize(("ttl", "booked"), [("days=36000", (1, 2)), ("days=60", (2, 4))])
+def test_payment_that_is_reported_again_years_later(database: Database, ttl: str, booked: tuple[int, int]) -> None:
+    handler = HANDLER.replace("days=36000", ttl)
+    deliver_each_event_twice(database, handler)
+    database.execute("UPDATE oncekey.idempotency_keys SET expires_at = expires_at - interval '10 years'")
+    assert deliver_each_event_twice(database, handler) == booked
+
+
 @pytest.mark.parametrize(
     ("advice", "mistake", "booked"),
     [

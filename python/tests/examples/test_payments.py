@@ -288,6 +288,23 @@ def test_webhook_that_arrives_before_the_providers_response_places_the_only_orde
     assert payment.provider.calls == 1
 
 
+def test_retry_that_parses_differently_charges_the_saved_card(payment: Payment) -> None:
+    payment.provider.failure = stripe_error(500)
+    other = replace(payment, card=DECLINED_CARD)
+    body = {"sku": other.key, "cents": other.cents, "payment_method": other.card}
+    payment.server.client.post("/payments", json=body, headers={"X-Account-Id": "bob", "Idempotency-Key": other.key})
+    assert payment.post().status_code == 503
+    # Give Alice's record the fingerprint of Bob's request, as if the two bodies differed only for the framework.
+    payment.server.database.execute(
+        "UPDATE oncekey.idempotency_keys AS alice SET fingerprint = bob.fingerprint"
+        " FROM oncekey.idempotency_keys AS bob"
+        " WHERE alice.idempotency_key = %s AND bob.idempotency_key = alice.idempotency_key AND bob.scope = 'bob'",
+        payment.key,
+    )
+    payment.provider.failure = None
+    assert (other.retry_after(PAST_THE_LEASE).status_code, len(payment.charges())) == (201, 1)
+
+
 def test_handler_holds_no_connection_while_it_calls_the_provider(payment: Payment) -> None:
     payment.lose_webhooks()
     with payment.provider.interrupt(loses_response=False) as wait_for_call:

@@ -20,9 +20,9 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
         "CREATE TABLE transfers (account text, cents integer, key text UNIQUE, id serial);"
         "CREATE TABLE ledger (account text, cents integer, charge_id integer UNIQUE)"
     )
-    send_or_refund = samples(DOCS / "python/modes.md", "Resumable routes")[1].split("\n\n\n")[0]
+    _, right = samples(DOCS / "python/resumable.md", "Compensate in the step that calls the provider")
     command = uvicorn("fastapi_money:app") if request.param == "fastapi" else gunicorn("django_money:app")
-    with Server(database, command, {"SEND_OR_REFUND": send_or_refund}, ready_path="/health") as server:
+    with Server(database, command, {"CHARGE_OR_CANCEL": right.split("\n\n")[0]}, ready_path="/health") as server:
         yield server
 
 
@@ -120,6 +120,26 @@ def test_guard_releases_a_key_only_before_the_work_has_begun(customer: Customer,
     assert customer.post(flow, stop="between 503") == 503
     assert [customer.post(flow, stop="before 409 released") for _ in range(2)] == [409, 409]
     assert (customer.post(flow), customer.moved_and_booked()) == (201, (100, 100))
+
+
+@pytest.mark.parametrize(
+    ("stops", "warnings"),
+    [
+        (["between 503", "before 200"], 1),
+        (["between 503", "before 303"], 1),
+        (["between 503", "before 200 completed"], 0),
+        (["between 503", "before 404"], 0),
+        (["between 503", "after 200"], 0),
+        (["before 200"], 0),
+    ],
+    ids=str,
+)
+def test_retry_that_succeeds_before_any_step_is_logged(customer: Customer, stops: list[str], warnings: int) -> None:
+    statuses = [customer.post("order_then_charge", stop=stop) for stop in stops]
+    record = "SELECT id, state FROM oncekey.idempotency_keys WHERE idempotency_key = %s"
+    operation_id, state = customer.execute(record).fetchone()
+    assert state == ("completed" if statuses[-1] < 400 else "unknown")
+    assert customer.server.log().count(f"a retry completed operation {operation_id}") == warnings
 
 
 @pytest.mark.parametrize(("handler", "paid"), [("order_then_charge", 100), ("order_then_charge_the_current_amount", 1)])

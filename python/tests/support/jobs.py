@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Self
+from typing import IO, Self
 
 import httpx
 import pytest
@@ -114,9 +114,11 @@ class Recipe:
 
 
 @contextmanager
-def running(command: list[str], environment: dict[str, str]) -> Iterator[None]:
+def running(command: list[str], environment: dict[str, str], stderr: IO[bytes] | None = None) -> Iterator[None]:
     """Starts a program, and kills it and its children with SIGKILL when the block ends."""
-    with subprocess.Popen(command, cwd=APPS, env=os.environ | environment, start_new_session=True) as process:
+    with subprocess.Popen(
+        command, cwd=APPS, env=os.environ | environment, stderr=stderr, start_new_session=True
+    ) as process:
         try:
             yield
         finally:

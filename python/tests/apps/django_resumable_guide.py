@@ -1,0 +1,186 @@
+"""Runs the guide to resumable routes: its pattern, and each wrong sample beside the right one."""
+# ruff: noqa: PT009, because a plain `assert` shows no values outside pytest
+
+import os
+from datetime import timedelta
+from textwrap import indent
+from typing import Any
+from unittest import TestCase, main
+from uuid import uuid4
+
+import django
+from django.conf import settings
+from django.core.management import call_command
+from django.db import connection, models
+from django.http import JsonResponse
+from django.shortcuts import redirect
+from django.test import Client
+from django.urls import path
+from psycopg.conninfo import conninfo_to_dict
+
+from tests.support.docs import DOCS, samples
+from tests.support.harness import Database
+
+url = conninfo_to_dict(os.environ["DATABASE_URL"])
+database = Database(url["dbname"], f"{url['host']}:{url['port']}")
+settings.configure(
+    ROOT_URLCONF=__name__,
+    SECRET_KEY="test",
+    ALLOWED_HOSTS=["*"],
+    DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": url.pop("dbname"), "OPTIONS": url}},
+    INSTALLED_APPS=[
+        __name__,
+        "oncekey.django",
+        *(f"django.contrib.{name}" for name in ("auth", "contenttypes", "sessions")),
+    ],
+    MIDDLEWARE=[
+        "django.contrib.sessions.middleware.SessionMiddleware",
+        "django.contrib.auth.middleware.AuthenticationMiddleware",
+        "oncekey.django.IdempotencyMiddleware",
+    ],
+    ONCEKEY={"SWEEP_INTERVAL": None},
+)
+django.setup()
+
+from django.contrib.auth.decorators import login_required  # noqa: E402
+from django.contrib.auth.models import User  # noqa: E402
+
+PAGE = DOCS / "python/resumable.md"
+(PATTERN,) = samples(PAGE, "The pattern")
+FIRST_STEP, CHARGE = (line for line in PATTERN.splitlines(True) if line.startswith(("    order = op", "    charge_id")))
+urlpatterns: list[Any] = []
+
+
+class Cart(models.Model):
+    user = models.OneToOneField(User, models.CASCADE)
+    items = models.JSONField()  # Their prices
+
+    def total(self) -> int:
+        return sum(self.items)
+
+    def empty(self) -> None:
+        self.items = []
+        self.save()
+
+
+class Order(models.Model):
+    user = models.ForeignKey(User, models.CASCADE)
+    items = models.JSONField()
+    cents = models.IntegerField()
+    status = models.TextField(default="pending")
+
+
+class Provider:
+    """Executes each key once. It does not remember a key that it has declined."""
+
+    Declined = PermissionError
+
+    def __init__(self) -> None:
+        self.fault: str | None = None
+        self.keys: set[str] = set()
+        self.executed: list[int] = []
+
+    def charge(self, card: str, cents: int, idempotency_key: str) -> str:
+        if self.fault in ("down", "declines"):
+            raise TimeoutError if self.fault == "down" else self.Declined
+        if idempotency_key not in self.keys:
+            self.keys.add(idempotency_key)
+            self.executed.append(cents)
+        if self.fault == "lost response":
+            raise TimeoutError
+        return "charge"
+
+    def buy_label(self, parcel_id: int, idempotency_key: str) -> None:
+        self.charge("", parcel_id, idempotency_key)
+
+
+class Checkout:
+    """A new customer with 100 cents in the cart, and the pattern's view with `old` replaced by `new`."""
+
+    def __init__(self, old: str = "", new: str = "") -> None:
+        assert old in PATTERN
+        self.key, self.provider = uuid4().hex, Provider()
+        self.user = User.objects.create(username=self.key)
+        self.fill_cart(100)
+        self.names: dict[str, Any] = {each.__name__: each for each in (Cart, Order, JsonResponse, redirect, timedelta)}
+        self.names |= {"login_required": login_required, "provider": self.provider, "carrier": self.provider}
+        self.names["mark_as_paid"] = lambda db, pk, _: Order.objects.filter(pk=pk, status="pending").update(
+            status="paid"
+        )
+        self.names["cancel_order"] = lambda db, pk: Order.objects.filter(pk=pk).update(status="cancelled")
+        self.names |= {"__name__": __name__, "charge_id": None}
+        exec(PATTERN.replace(old, new), self.names)
+        urlpatterns.append(path(self.key, self.names["checkout"]))
+        self.client = Client(raise_request_exception=False, HTTP_IDEMPOTENCY_KEY=self.key)
+        self.client.force_login(self.user)
+
+    def fill_cart(self, cents: int) -> None:
+        Cart.objects.update_or_create(user=self.user, defaults={"items": [cents]})
+
+    def post(self, fault: str | None = None) -> int:
+        self.provider.fault = fault
+        return self.client.post(f"/{self.key}", {"card": "visa"}).status_code
+
+    def finish(self) -> tuple[int, list[str], list[int]]:
+        """Sends a last request. Returns its status, the statuses of the orders, and what the provider has executed."""
+        return self.post(), [order.status for order in self.user.order_set.all()], self.provider.executed
+
+
+def wrong_and_right(heading: str, replaced: str, setup: str = "") -> list[Checkout]:
+    return [Checkout(replaced, indent(setup + sample, "    ")) for sample in samples(PAGE, heading)]
+
+
+class Rules(TestCase):
+    def test_pattern_charges_the_saved_order_once(self) -> None:
+        for fault in ("down", "lost response"):
+            checkout = Checkout()
+            assert checkout.post(fault) == 500
+            checkout.fill_cart(1)
+            self.assertEqual(checkout.finish(), (201, ["paid"], [100]))
+
+    def test_check_outside_the_step_abandons_a_charged_order(self) -> None:
+        wrong, right = wrong_and_right("Make every check in the first step", FIRST_STEP)
+        assert wrong.post("lost response") == right.post("lost response") == 500
+        self.assertEqual([wrong.finish(), right.finish()], [(302, ["pending"], [100]), (201, ["paid"], [100])])
+
+    def test_reading_the_cart_again_charges_another_amount(self) -> None:
+        wrong, right = wrong_and_right("Use only the first step's result", FIRST_STEP + CHARGE)
+        for checkout in (wrong, right):
+            assert checkout.post("down") == 500
+            checkout.fill_cart(1)
+        self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [1]), (201, ["paid"], [100])])
+
+    def test_calls_that_share_a_name_are_dropped(self) -> None:
+        wrong, right = wrong_and_right("Give each call its own derived key", CHARGE, "order['parcels'] = [1, 2, 3]\n")
+        self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [1]), (201, ["paid"], [1, 2, 3])])
+
+    def test_compensation_in_a_step_of_its_own_lets_a_retry_charge(self) -> None:
+        wrong, right = wrong_and_right("Compensate in the step that calls the provider", CHARGE)
+        for checkout in (wrong, right):
+            del checkout.names["JsonResponse"]  # The view now crashes after the cancellation.
+            assert checkout.post("declines") == 500
+            checkout.names["JsonResponse"] = JsonResponse
+        self.assertEqual([wrong.finish(), right.finish()], [(201, ["cancelled"], [100]), (402, ["cancelled"], [])])
+
+    def test_retry_window_must_end_before_the_provider_forgets(self) -> None:
+        wrong, right = Checkout(), Checkout("mode=", "retry_window=timedelta(minutes=15), mode=")
+        for checkout in (wrong, right):
+            assert checkout.post("lost response") == 500
+            database.pass_time(checkout.key, "1 hour")
+            checkout.provider.keys.clear()
+        self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [100, 100]), (504, ["pending"], [100])])
+
+    def test_operation_id_as_the_providers_key_gives_a_free_order(self) -> None:
+        wrong, right = wrong_and_right("When a key starts a new operation", CHARGE)
+        for checkout in (wrong, right):
+            assert checkout.post() == 201
+            database.pass_time(checkout.key, "49 hours")
+            checkout.fill_cart(100)
+        self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"] * 2, [100]), (201, ["paid"] * 2, [100] * 2)])
+
+
+call_command("migrate", verbosity=0)
+with connection.schema_editor() as editor:
+    editor.create_model(Cart)
+    editor.create_model(Order)
+main()

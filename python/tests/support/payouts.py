@@ -1,0 +1,169 @@
+"""Runs the guide to payouts: its API, a real worker, and a bank whose every call the test answers by hand."""
+
+import json
+import sys
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+import httpx
+
+from tests.support.docs import DOCS, JOBS, samples
+from tests.support.harness import PACKAGE, Database, Server, gunicorn, in_background, uvicorn, wait_until
+from tests.support.jobs import running
+
+BALANCE = 10_000
+PAYOUT_JOBS = "procrastinate_jobs WHERE task_name = 'send_payout'"
+
+
+def guide_code(framework: str) -> str:
+    """Returns all of the guide's samples for "Django" or "FastAPI", as one module."""
+    page, position = DOCS / "python/payouts.md", ["Django", "FastAPI"].index(framework)
+    shared_sections = ("Alert on old pending payouts", "Settle a payout by hand")
+    return "\n".join([*samples(page, framework), *(samples(page, heading)[position] for heading in shared_sections)])
+
+
+@dataclass
+class Call:
+    """A call that has reached the bank. The worker waits until the test answers it."""
+
+    iban: str
+    cents: int
+    key: str
+    status: Future[int] = field(default_factory=Future)
+
+    def confirm(self) -> None:
+        self.status.set_result(200)
+
+    def decline(self) -> None:
+        self.status.set_result(402)
+
+    def time_out(self) -> None:
+        self.status.set_result(504)
+
+
+class Bank(ThreadingHTTPServer):
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), BankHandler)
+        self.calls: list[Call] = []  # Those that the test has not taken yet.
+        self.keys: set[str] = set()
+        self.paid: list[int] = []
+
+    def pay(self, call: Call) -> Call:
+        """Sends the money, unless the bank remembers the call's key. This does not answer the call."""
+        if call.key not in self.keys:
+            self.keys.add(call.key)
+            self.paid.append(call.cents)
+        return call
+
+
+class BankHandler(BaseHTTPRequestHandler):
+    server: Bank
+
+    def do_POST(self) -> None:
+        call = Call(**json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+        self.server.calls.append(call)
+        with suppress(ConnectionError):  # The test may have killed the worker.
+            self.send_response_only(call.status.result())
+            self.end_headers()
+
+
+class Shop(ExitStack):
+    """One framework's samples on a new database, with one wallet."""
+
+    def __init__(self, framework: str, directory: Path) -> None:
+        super().__init__()
+        self.is_django = framework == "Django"
+        self.database = Database.create()
+        self.worker_log = directory / "worker.log"
+        self.bank = self.enter_context(Bank())
+        in_background(self.bank.serve_forever)
+        self.callback(self.bank.shutdown)
+        self._connection = self.enter_context(self.database.connect())
+        self._worker = self.enter_context(ExitStack())
+        self._environment = {
+            "SAMPLES": guide_code(framework) + samples(JOBS, "procrastinate")[0],
+            "BANK_URL": f"http://127.0.0.1:{self.bank.server_port}",
+            "DATABASE_URL": self.database.url(),
+            "PYTHONPATH": str(PACKAGE),
+        }
+        command = gunicorn("payouts_django:app") if self.is_django else uvicorn("payouts_fastapi:app")
+        self.server = self.enter_context(Server(self.database, command, self._environment, ready_path="/install"))
+        self.server.client.headers["X-Wallet"] = "1"
+        self._has_worker = False
+
+    def reset(self) -> None:
+        self.execute("DELETE FROM payouts; DELETE FROM wallets; DELETE FROM oncekey.idempotency_keys")
+        self.execute(f"DELETE FROM {PAYOUT_JOBS}; INSERT INTO wallets VALUES (1, {BALANCE})")
+        self.bank.calls.clear()
+        self.bank.paid.clear()
+        if not self._has_worker:
+            self.start_worker()
+
+    def execute(self, statement: Any) -> Any:
+        return self._connection.execute(statement)
+
+    def start_worker(self, **environment: str) -> None:
+        program = (
+            ["payouts_django", "procrastinate"] if self.is_django else ["procrastinate", "-apayouts_fastapi.queue"]
+        )
+        command = [sys.executable, "-m", *program, "worker", "--concurrency=3", "--fetch-job-polling-interval=0.05"]
+        with self.worker_log.open("ab") as log:
+            self._worker.enter_context(running(command, self._environment | environment, stderr=log))
+        self._has_worker = True
+
+    def kill_worker(self) -> None:
+        """Kills the worker with SIGKILL, and skips the time until the next worker retries its jobs."""
+        self._worker.close()
+        self._has_worker = False
+        self.execute("UPDATE procrastinate_workers SET last_heartbeat = now() - interval '10 minutes'")
+        self.execute("DELETE FROM procrastinate_periodic_defers")
+
+    @contextmanager
+    def mistake(self, old: str, new: str) -> Iterator[None]:
+        """Runs a worker whose code is changed, as a negative control."""
+        assert old in self._environment["SAMPLES"]
+        self.kill_worker()
+        self.start_worker(SAMPLES=self._environment["SAMPLES"].replace(old, new))
+        try:
+            yield
+        finally:
+            self.kill_worker()
+
+    def withdraw(self, cents: int = 10, key: str = "key", path: str = "/payouts") -> httpx.Response:
+        body = {"data" if self.is_django else "json": {"iban": "DE1", "cents": cents}}
+        return self.server.client.post(path, headers={"Idempotency-Key": key}, **body)
+
+    def settle(self, payout_id: str, *, was_paid: bool) -> bool:
+        return self.server.client.post("/settle", params={"payout_id": payout_id, "was_paid": was_paid}).is_success
+
+    def pass_time(self, interval: str) -> None:
+        self.execute(f"UPDATE payouts SET created_at = created_at - interval '{interval}'")
+
+    def duplicate_job(self) -> None:
+        """Starts another attempt beside the running one, as happens if a paused worker is taken for dead."""
+        columns = "queue_name, task_name, args"
+        self.execute(f"INSERT INTO procrastinate_jobs ({columns}) SELECT {columns} FROM {PAYOUT_JOBS}")
+
+    def next_call(self) -> Call | None:
+        """Returns the next call to the bank, or None once all jobs have ended. It skips the pauses between retries."""
+
+        def has_news() -> bool:
+            self.execute("UPDATE procrastinate_jobs SET scheduled_at = NULL WHERE scheduled_at > now()")
+            unfinished = self.execute(f"SELECT 1 FROM {PAYOUT_JOBS} AND status IN ('todo', 'doing')").fetchone()
+            return bool(self.bank.calls) or not unfinished
+
+        wait_until("a call to the bank, or the end of all jobs", has_news)
+        return self.bank.calls.pop(0) if self.bank.calls else None
+
+    def finish(self) -> tuple[list[str], int, int]:
+        """Lets the bank pay all further calls. Returns the payouts' statuses, the net debit, and what the bank paid."""
+        while call := self.next_call():
+            self.bank.pay(call).confirm()
+        statuses = [status for (status,) in self.execute("SELECT status FROM payouts")]
+        (balance,) = self.execute("SELECT cents FROM wallets").fetchone()
+        return statuses, BALANCE - balance, sum(self.bank.paid)
