@@ -254,7 +254,7 @@ urlpatterns = [
     path("api/function", lambda request: JsonResponse({"id": insert("a")})),
     path("api/transactional", Transactional.as_view()),
     path("at-most-once", AtMostOnce.as_view()),
-    path("notes", idempotent(mode="transactional")(lambda request: JsonResponse(request.POST.dict()))),
+    path("notes", idempotent(mode="transactional", key_from=["query:key"])(lambda request: JsonResponse(request.POST))),
     path("transactional", Transactional.as_view()),
     path("sign-up", sign_up),
     path("token/bodiless", idempotent(mode="at_most_once", store_body=False, drop_headers=["X-Token"])(issue_token)),
@@ -636,7 +636,7 @@ class Requests(SignedIn):
 
         def post(key: str, parts: bytes) -> tuple[int, bool]:
             body, content_type = parts + b"\r\n--B--", "multipart/form-data; boundary=B"
-            response = browser.post("/notes", body, content_type, HTTP_IDEMPOTENCY_KEY=key)
+            response = browser.post(f"/notes?key={key}", body, content_type)  # With a header, oncekey keeps the body.
             return response.status_code, is_replay(response)
 
         head = b'--B\r\nContent-Disposition: form-data; name="%s"\r\n'
