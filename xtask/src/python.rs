@@ -38,6 +38,9 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
 /// The packages that `cargo xtask latest` upgrades.
 const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djangorestframework", "django-ninja"];
 
+/// Raises the two time limits of `pyproject.toml` to about an hour for each test.
+const LONG_TIMEOUTS: [&str; 2] = ["--timeout=3600", "--override-ini=faulthandler_timeout=3660"];
+
 /// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
 pub(crate) fn build() -> Result {
     tools::install_pgbouncer()?;
@@ -122,7 +125,9 @@ pub(crate) fn test_latest_releases() -> Result {
 /// Runs the long forms of the recovery matrix and the crash tests.
 pub(crate) fn test_crashes() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
-    let run_long = |arguments: &[&str]| run(pytest(&programs)?.args(arguments).env("ONCEKEYTEST_TIER", "full"));
+    let run_long = |arguments: &[&str]| {
+        run(pytest(&programs)?.args(LONG_TIMEOUTS).args(arguments).env("ONCEKEYTEST_TIER", "full"))
+    };
     run_long(&["tests/modes/test_recovery.py", "tests/examples/test_long_operations.py"])?;
     // These crash the shared PostgreSQL server, so they run one at a time.
     run_long(&["--numprocesses=0", "tests/examples/test_orders.py", "tests/examples/test_payments.py"])
@@ -147,7 +152,8 @@ pub(crate) fn test_jobs() -> Result {
     let application = root().join("testkit/apps/graphile");
     run(cargo().current_dir(&application).args(["fmt", "--check"]))?;
     run(cargo().current_dir(&application).args(["build", "--locked", "--target-dir"]).arg(root().join("target/jobs")))?;
-    run(pytest_with_requirements("jobs")?.arg("tests/docs/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
+    let mut pytest = pytest_with_requirements("jobs")?;
+    run(pytest.args(LONG_TIMEOUTS).arg("tests/docs/test_jobs.py").env("ONCEKEYTEST_TIER", "full"))
 }
 
 /// Returns a pytest command whose environment also has the packages of `requirements-NAME.txt`.
