@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::admin::fixture::{Fixture, fixture};
 
@@ -114,103 +114,46 @@ async fn responses_match_schemas() {
     }
 }
 
-/// Validates a value against the subset of JSON Schema that the document uses.
 fn assert_valid(document: &Value, schema: &Value, value: &Value, context: &str) {
     if let Err(error) = validate(document, schema, value) {
         panic!("{context}: {error} in {value}");
     }
 }
 
-/// Unlike JSON Schema, also rejects members that the schema does not describe.
+/// Validates a value against a schema that may refer to the document's components. It also rejects members that the
+/// schema does not declare. JSON Schema allows those, so an undocumented member would otherwise go unnoticed.
 fn validate(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
-    let described = described_members(document, schema, value)?;
-    let is_free_form = *schema == json!({"type": "object"});
-    match value.as_object().into_iter().flatten().find(|(name, _)| !described.contains(name)) {
-        Some((name, _)) if !is_free_form => Err(format!("{name} is not described")),
-        _ => Ok(()),
+    let mut root = schema.clone();
+    close(&mut root);
+    root["components"] = document["components"].clone();
+    root["components"]["schemas"].as_object_mut().unwrap().values_mut().for_each(close_nested);
+
+    let (mut compiler, mut schemas) = (boon::Compiler::new(), boon::Schemas::new());
+    compiler.add_resource("urn:oncekey:openapi", root).unwrap();
+    let index = compiler.compile("urn:oncekey:openapi", &mut schemas).unwrap();
+    schemas.validate(value, index).map_err(|error| format!("{error:#}"))
+}
+
+/// Makes the schema of a whole value reject undeclared members, unless it describes a free-form object.
+fn close(schema: &mut Value) {
+    if schema.is_object() && *schema != json!({"type": "object"}) {
+        schema["unevaluatedProperties"] = json!(false);
+        close_nested(schema);
     }
 }
 
-/// Validates a value and returns the names of the members that `schema` describes.
-fn described_members(document: &Value, schema: &Value, value: &Value) -> Result<Vec<String>, String> {
-    if let Some(reference) = schema["$ref"].as_str() {
-        let target = document.pointer(reference.trim_start_matches('#')).expect(reference);
-        return described_members(document, target, value);
-    }
-    for keyword in ["allOf", "anyOf", "oneOf"] {
-        if let Some(subschemas) = schema[keyword].as_array() {
-            return validate_subschemas(document, keyword, subschemas, value);
+/// Closes the schemas of a value's members and items, but leaves `schema` itself open. It may be one part of an
+/// `allOf`, and would then reject the members that the other parts declare.
+fn close_nested(schema: &mut Value) {
+    for (keyword, content) in schema.as_object_mut().unwrap() {
+        match keyword.as_str() {
+            "properties" => content.as_object_mut().unwrap().values_mut().for_each(close),
+            "prefixItems" => content.as_array_mut().unwrap().iter_mut().for_each(close),
+            "items" | "additionalProperties" => close(content),
+            "allOf" | "anyOf" | "oneOf" => content.as_array_mut().unwrap().iter_mut().for_each(close_nested),
+            _ => {}
         }
     }
-    validate_type_and_enum(schema, value)?;
-    match value {
-        Value::Array(items) => {
-            for (index, item) in items.iter().enumerate() {
-                let item_schema = schema["prefixItems"].get(index).unwrap_or(&schema["items"]);
-                validate(document, item_schema, item)?;
-            }
-            Ok(Vec::new())
-        }
-        Value::Object(members) => validate_members(document, schema, members),
-        _ => Ok(Vec::new()),
-    }
-}
-
-/// Applies `allOf`, `anyOf` or `oneOf`. Returns the members that the matching subschemas describe.
-fn validate_subschemas(
-    document: &Value,
-    keyword: &str,
-    subschemas: &[Value],
-    value: &Value,
-) -> Result<Vec<String>, String> {
-    let results: Vec<_> = subschemas.iter().map(|schema| described_members(document, schema, value)).collect();
-    let matching = results.iter().filter(|result| result.is_ok()).count();
-    let is_valid = match keyword {
-        "allOf" => matching == subschemas.len(),
-        "anyOf" => matching > 0,
-        _ => matching == 1,
-    };
-    if !is_valid {
-        return Err(format!("{keyword} is not satisfied: {results:?}"));
-    }
-    Ok(results.into_iter().filter_map(Result::ok).flatten().collect())
-}
-
-fn validate_type_and_enum(schema: &Value, value: &Value) -> Result<(), String> {
-    let kind = match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(number) if number.is_i64() || number.is_u64() => "integer",
-        Value::Number(_) => "number",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    };
-    let kinds = if schema["type"].is_array() { schema["type"].clone() } else { json!([schema["type"]]) };
-    if !kinds.as_array().unwrap().contains(&json!(kind)) {
-        return Err(format!("{value} is {kind}, not {kinds}"));
-    }
-    if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
-        return Err(format!("{value} is not one of {}", schema["enum"]));
-    }
-    Ok(())
-}
-
-/// Validates the members of an object and returns the names of those that `schema` describes.
-fn validate_members(document: &Value, schema: &Value, members: &Map<String, Value>) -> Result<Vec<String>, String> {
-    for required in schema["required"].as_array().into_iter().flatten() {
-        if !members.contains_key(required.as_str().unwrap()) {
-            return Err(format!("{required} is missing"));
-        }
-    }
-    let mut described = Vec::new();
-    for (name, member) in members {
-        if let Some(schema) = schema["properties"].get(name).or(schema.get("additionalProperties")) {
-            validate(document, schema, member).map_err(|error| format!("{name}: {error}"))?;
-            described.push(name.clone());
-        }
-    }
-    Ok(described)
 }
 
 #[tokio::test]
@@ -228,4 +171,20 @@ async fn validator_detects_schema_violations() {
     let mut incomplete = valid;
     incomplete.as_object_mut().unwrap().remove("retry_message");
     assert!(validate(&document, &schema, &incomplete).is_err());
+}
+
+#[tokio::test]
+async fn validator_detects_undeclared_members_at_any_depth() {
+    let fixture = fixture().await;
+    let document = document(&fixture).await;
+    let record = fixture.get(&format!("/api/v1/records/{}?body=true", fixture.completed("k-1").await)).await.json();
+    let response = &document["paths"]["/api/v1/records/{id}"]["get"]["responses"]["200"];
+    let schema = &response["content"]["application/json"]["schema"];
+    assert_eq!(validate(&document, schema, &record), Ok(()));
+    // These are an object that combines two schemas, an item of an array and an optional member.
+    for pointer in ["", "/history/0", "/response"] {
+        let mut invalid = record.clone();
+        invalid.pointer_mut(pointer).expect(pointer)["extra"] = json!(1);
+        assert!(validate(&document, schema, &invalid).is_err(), "{invalid}");
+    }
 }
