@@ -3,9 +3,6 @@
 //! Running records are few and are counted by index. Finished records are counted up to a limit and estimated from
 //! samples beyond it. Exact stored counters would add a page to every commit.
 
-use std::fs;
-use std::path::Path;
-
 use oncekey_core::Namespace;
 use oncekey_store::{Gauges, Stats, Timestamp};
 use rusqlite::{Connection, params};
@@ -61,11 +58,13 @@ const ESTIMATE: &str = "\
            ifnull(sum(length) FILTER (WHERE state = 'failed'), 0) / 50
     FROM ranges CROSS JOIN records NOT INDEXED WHERE seq >= start AND seq < start + 50 AND namespace = ?1";
 
-/// See [`oncekey_store::Store::stats`]. Counts are exact below `limit`. The size includes the write-ahead log.
+/// See [`oncekey_store::Store::stats`]. Counts are exact below `limit`.
+///
+/// The size is that of the database's pages, including those that await a checkpoint. It leaves out the file of the
+/// write-ahead log, which grows to tens of megabytes even if the store holds only a few records.
 pub(crate) fn read(
     connection: &Connection,
     namespace: &Namespace,
-    database: &Path,
     now: Timestamp,
     limit: i64,
 ) -> Result<Gauges, Error> {
@@ -85,9 +84,7 @@ pub(crate) fn read(
     if finished >= limit {
         (completed, failed) = connection.query_row(ESTIMATE, [namespace.as_str()], |row| row.try_into())?;
     }
-    let mut wal = database.as_os_str().to_owned();
-    wal.push("-wal");
-    let bytes = bytes.unsigned_abs() + fs::metadata(wal).map_or(0, |metadata| metadata.len());
+    let bytes = bytes.unsigned_abs();
     let age = |time: Option<i64>| time.map(|time| now.since(Timestamp::from_micros(time)));
     Ok(Gauges {
         stats: Stats::new([live, completed, failed, unknown + expired_claims].map(i64::unsigned_abs), bytes),
@@ -116,8 +113,7 @@ mod tests {
             zeroblob(16), zeroblob(16), zeroblob(32), 'v3', '/', 'POST', '/', 1, 1, 1, 1, 1, 1, 1, 1000 + value, NULL, 1, 0, NULL \
             FROM series WHERE value NOT BETWEEN 60001 AND 100000";
         connection.execute_batch(fill).expect("insert records");
-        let gauges =
-            read(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 10_000).expect("gauges");
+        let gauges = read(&connection, &Namespace::default(), Timestamp::from_micros(0), 10_000).expect("gauges");
         let count = |state: State| gauges.stats.records[state.name()];
         // Five records are unknown, which leaves 179,995 completed. The limit of 10,000 forces
         // estimates, which may be off by 5% for completed records and by 10% for the rarer failed
@@ -125,8 +121,7 @@ mod tests {
         assert!(count(State::Completed).abs_diff(179_995) < 180_000 / 20, "{gauges:?}");
         assert!(count(State::Failed).abs_diff(20_000) < 20_000 / 10, "{gauges:?}");
         assert_eq!((count(State::Unknown), count(State::Processing)), (5, 0));
-        let exact =
-            read(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 1_000_000).expect("gauges");
+        let exact = read(&connection, &Namespace::default(), Timestamp::from_micros(0), 1_000_000).expect("gauges");
         assert_eq!((exact.stats.records["completed"], exact.stats.records["failed"]), (179_995, 20_000));
     }
 }

@@ -198,10 +198,8 @@ impl Store for SqliteStore {
     }
 
     async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
-        let path = self.database.path.clone();
         let limit = if counting == Counting::Exact { i64::MAX } else { stats::SCAN_LIMIT };
-        self.read(&self.scans, move |connection, namespace, now| stats::read(connection, namespace, &path, now, limit))
-            .await
+        self.read(&self.scans, move |connection, namespace, now| stats::read(connection, namespace, now, limit)).await
     }
 
     fn transfer(&self) -> Result<&dyn Transfer, StoreError> {

@@ -125,6 +125,23 @@ async fn files_are_private_to_owner() {
 }
 
 #[tokio::test]
+async fn size_leaves_out_the_write_ahead_log() {
+    const RECORDS: u64 = 200;
+    let (database, store) = new_store();
+    for key in 0..RECORDS {
+        granted(&store.claim(samples::claim_for(&key.to_string())).await);
+    }
+    let size = store.count().await.expect("stats").bytes;
+    assert!(size < RECORDS * 1000, "a record should take under 1 kB, but the store reports {size} bytes");
+    let log_size = fs::metadata(database.wal_path()).expect("log exists").len();
+    assert!(log_size > RECORDS * 1000, "the log should be large enough to distort the size");
+
+    // The size already includes the pages that a checkpoint adds to the database file.
+    database.raw().query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).expect("checkpoint");
+    assert_eq!(fs::metadata(database.path()).expect("file exists").len(), size);
+}
+
+#[tokio::test]
 async fn removed_database_grants_no_claims() {
     let (database, store) = new_store();
     granted(&store.claim(samples::claim_for("before")).await);
