@@ -54,7 +54,7 @@ const changeResponses = (page, path, change) => page.route((url) => url.pathname
 const restoreResponses = (page) => page.unrouteAll({ behavior: "wait" });
 
 async function showsFigures(page) {
-  await alert(page, "3 unknown outcomes").waitFor();
+  await alert(page, "3 operations with an unknown outcome").waitFor();
   await alert(page, "2 keyed requests matched no route").waitFor();
   assert.ok(await alert(page, "Nothing needs action").isHidden());
   assert.match(await visibleText(page.locator("#attention tbody tr").first()),
@@ -63,11 +63,13 @@ async function showsFigures(page) {
   assert.doesNotMatch(await visibleText(page.locator("body")), /shadow/i, "every route is enforcing");
 
   const tile = (label) => visibleText(page.locator("#totals > div", { hasText: label }));
-  assert.equal(await tile("Repeat rate"), "Repeat rate 20% 2 repeats");
-  assert.equal(await tile("Key reuse"), "Key reuse 10% 1 request");
+  assert.equal(await tile("Repeat rate"), "Repeat rate 18.2% 2 repeats");
+  assert.equal(await tile("Key reuse"), "Key reuse 9.1% 1 request");
   assert.equal(await tile("Unprotected"), "Unprotected 2 keyed requests");
   const route = (name) => visibleText(page.locator("#routes tbody tr", { hasText: name }));
-  assert.match(await route("/orders"), /^\/orders at most once 9 22.2% 11.1% 0% – [\d.]+ m?s 3 0 0$/);
+  assert.match(await route("/orders"), /^\/orders at most once 10 20% 10% 0% – [\d.]+ m?s 4 0 0$/);
+  // One of the alert's three operations was retried, so the table counts four requests, and its heading must say why.
+  assert.match(await visibleText(page.locator("#routes thead")), / Unknown, with retries Failed No key$/);
   assert.equal(await route("/idle"), "/idle at most once 0 – – – – – 0 0 0");
   assert.match(await visibleText(page.locator("#unmatched tbody")), /^POST \/carts\/\{id\}\/'&amp;x+ 2 .* ago$/);
   assert.equal(await visibleText(page.locator("#scopes tbody")), "acc-reuse 1");
@@ -177,7 +179,7 @@ async function reportsShadowModeAndOutages(page) {
   assert.ok(await opacity() < 1, "outdated figures should be dimmed");
   await restoreResponses(page);
   await refresh(page);
-  await alert(page, "3 unknown outcomes").waitFor();
+  await alert(page, "3 operations with an unknown outcome").waitFor();
   assert.equal(await opacity(), 1);
 }
 

@@ -8,17 +8,27 @@ const launch = require("./launch.cjs");
 const [url, responseBody, screenshot] = process.argv.slice(2);
 const visibleText = async (locator) => (await locator.innerText()).replace(/\s+/g, " ").trim();
 
+async function warnsOfLowerDurability(page) {
+  const json = await (await page.request.get(new URL("/api/v1/status", url).href)).json();
+  await page.route(({ pathname }) => pathname === "/api/v1/status", (route) => route.fulfill({ json }));
+  for (const [level, label] of [["at_most_once_until_failover", /^a failover may lose records$/], ["best_effort", /^may lose records$/]]) {
+    json.guarantee.state = level;
+    await page.goto(url);
+    await page.locator("#status-guarantee .warning", { hasText: label }).waitFor();
+  }
+}
+
 async function check(page) {
   const errors = [];
   page.on("pageerror", (error) => errors.push(error.message));
   await page.goto(url);
   await page.getByText("Nothing needs action").waitFor();
   assert.equal(await page.locator("#alerts li").count(), 1);
-  assert.equal(await visibleText(page.locator("#status")), "Store healthy Guarantee of the store at most once Access read-write");
+  assert.equal(await visibleText(page.locator("#status")), "Store healthy Store durability durable Access read-write");
   await page.locator("#store-records", { hasText: /^2$/ }).waitFor();
   const row = page.locator("#records tbody tr", { hasText: "order-1" });
   assert.match(await visibleText(row), /^completed .*\/orders 201 acc-1 order-1 .* – –$/);
-  assert.doesNotMatch(await visibleText(page.locator("body")), /gateway|upstream|routes|other-namespace/i);
+  assert.doesNotMatch(await visibleText(page.locator("body")), /gateway|upstream|routes|at most once|other-namespace/i);
   await Promise.all([page.waitForRequest(/\/api\/v1\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
   await page.screenshot({ path: screenshot, fullPage: true });
 
@@ -29,6 +39,7 @@ async function check(page) {
   await page.locator("#purge").click();
   await page.locator("#change-apply").click();
   await row.waitFor({ state: "detached" });
+  await warnsOfLowerDurability(page);
   assert.deepEqual(errors, []);
 }
 

@@ -24,6 +24,16 @@ const STATE_STYLES = {
   at_most_once: { color: "ok" },
 };
 
+/**
+ * How `oncekey dashboard` shows the store's guarantee level. It cannot see the application's routes, so it describes only
+ * durability. The level's own name, "at most once", would understate a route that executes exactly once.
+ */
+const DURABILITY_STYLES = {
+  at_most_once: { color: "ok", label: "durable" },
+  at_most_once_until_failover: { label: "a failover may lose records" },
+  best_effort: { label: "may lose records" },
+};
+
 const hasProxy = () => !document.body.classList.contains("no-proxy");
 
 /** Renders the status bar. `status` is a response of `/api/v1/status`, or null if the gateway did not respond. */
@@ -36,7 +46,8 @@ export function renderStatus(status, metrics) {
   }
   for (const name of ["node", "upstream", "store", "guarantee"]) {
     const { state, since } = status[name];
-    const { color = "warning", label = formatName(state) } = STATE_STYLES[state] ?? {};
+    const styles = name === "guarantee" && !hasProxy() ? DURABILITY_STYLES : STATE_STYLES;
+    const { color = "warning", label = formatName(state) } = styles[state] ?? {};
     setItem(name, badge(label, color));
     byId(`status-${name}`).title = `For ${formatDuration(status.now - since)}`;
   }
@@ -111,7 +122,7 @@ function* recordAlerts({ metrics }, records) {
   const count = (page, noun) => `${page.next ? "At least " : ""}${formatCount(page.records.length, noun)}`;
   const show = (name, filter) => button("Show records", () => showRecords(filter), { id: `show-${name}` });
   if (records.unknown.records.length > 0) {
-    yield error(count(records.unknown, "unknown outcome"),
+    yield error(`${count(records.unknown, "operation")} with an unknown outcome`,
       "Check whether each operation took effect, then resolve its record.", show("unknown", { state: "unknown" }));
   }
   const oldestAge = metrics.recent.store?.processing_oldest_age_seconds;

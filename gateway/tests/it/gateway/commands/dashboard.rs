@@ -41,6 +41,7 @@ async fn dashboard_shows_traffic_and_changes_records() {
     for (scope, key) in [("acc-resolve", "r"), ("acc-many", "m-1"), ("acc-many", "m-2")] {
         assert_eq!(send(&gateway, scope, key, 502).await.status, 502);
     }
+    assert_eq!(send(&gateway, "acc-many", "m-1", 201).await.status, 504, "a retry's outcome is unknown too");
     for _ in 0..3 {
         assert_eq!(send(&gateway, "acc-purge", "p", 201).await.status, 201);
     }
