@@ -61,6 +61,9 @@ pub use wait::{block_until, try_wait_until, wait_until};
 /// The timeout for waits in this crate. It is long enough for a busy machine and still catches hung tests.
 pub const TEST_TIMEOUT: Duration = Duration::from_mins(1);
 
+/// SQL that adds 1,500 expired records to an installed schema. A sweep can delete them only in small batches.
+pub const BACKLOG_ON_SLOW_DISK: &str = include_str!("backlog.sql");
+
 /// How to close a TCP connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CloseMode {

@@ -18,6 +18,10 @@ use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, 
 /// The number of records or audit entries per store call. Small enough not to delay claims.
 pub(crate) const PAGE_SIZE: u32 = 1000;
 
+/// The number of records per batch of a sweep. On PostgreSQL, deleting a response writes about its size to the WAL, so
+/// a whole page of large responses could outlast `store_timeout`.
+const SWEEP_BATCH_SIZE: u32 = 100;
+
 /// What the admin API needs from its running node.
 pub trait NodeHandle: Send + Sync {
     /// Evicts a record from the replay cache.
@@ -161,7 +165,7 @@ impl<'a> Session<'a> {
     /// Sweeps in batches at the store's time `now`, and adds each batch to `totals`. Writes no audit entry.
     pub(crate) async fn sweep_at(self, now: Timestamp, totals: &mut SweepStats) -> Result<(), StoreError> {
         loop {
-            let batch = self.call(self.store.sweep(now, PAGE_SIZE)).await?;
+            let batch = self.call(self.store.sweep(now, SWEEP_BATCH_SIZE)).await?;
             totals.deleted += batch.deleted;
             totals.marked_unknown += batch.marked_unknown;
             if !batch.has_more {

@@ -37,7 +37,10 @@ pub struct Settings {
     pub sweeps: bool,
     /// The interval between sweeps. Defaults to 1 minute.
     pub sweep_interval: Duration,
-    /// The number of records per sweep batch. Defaults to 1,000.
+    /// The number of records per sweep batch. Defaults to 100.
+    ///
+    /// A sweep repeats its batches until no expired records remain. On PostgreSQL, a request that reuses an expired key
+    /// waits for the batch that deletes its record, so a large batch of large responses can make requests time out.
     pub sweep_batch_size: u32,
 }
 
@@ -64,7 +67,7 @@ impl Default for Settings {
             max_waiters_total: 10_000,
             sweeps: true,
             sweep_interval: Duration::from_mins(1),
-            sweep_batch_size: 1000,
+            sweep_batch_size: 100,
         }
     }
 }

@@ -1,7 +1,9 @@
 //! Gateways that share a PostgreSQL server.
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, PostgresServer, Release, free_address, scratch_dir, wait_until};
+use oncekey_testkit::{
+    BACKLOG_ON_SLOW_DISK, CountingUpstream, PostgresServer, Release, free_address, scratch_dir, wait_until,
+};
 use tokio::task::JoinSet;
 
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stderr, stdout, stdout_json};
@@ -81,6 +83,29 @@ async fn claim_whose_outcome_was_lost_becomes_unknown() {
     POSTGRES_15.execute(&database, lose_outcome).await.expect("restore the claim");
     assert_problem(&gateway.send(&order("k")).await, 504, "outcome-unknown");
     assert_eq!(upstream.executions("acc-1", "k"), 1);
+}
+
+/// Returns the URL of a store that holds [`BACKLOG_ON_SLOW_DISK`].
+async fn store_with_backlog() -> String {
+    let store = postgres_url().await;
+    assert!(run(&["migrate", "--store", &store]).status.success());
+    Sql::connect(&store).await.execute(BACKLOG_ON_SLOW_DISK).await;
+    store
+}
+
+#[tokio::test]
+async fn background_sweep_deletes_a_backlog_in_small_batches() {
+    let (upstream, store) = (CountingUpstream::start().await, store_with_backlog().await);
+    let gateway = Gateway::on_store(&store, &upstream.url(), "").await;
+    gateway.wait_for_metric("oncekey_records_deleted_total 1500").await;
+}
+
+/// The command shares its batches with the admin API, which limits each of them to `store_timeout`.
+#[tokio::test]
+async fn manual_sweep_deletes_a_backlog_in_small_batches() {
+    let swept = run(&["sweep", "--json", "--store", &store_with_backlog().await]);
+    assert!(swept.status.success(), "{}", stderr(&swept));
+    assert_eq!(stdout_json(&swept)["deleted"], 1500);
 }
 
 #[tokio::test]
