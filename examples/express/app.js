@@ -4,7 +4,8 @@ const { Pool } = require("pg");
 const { keepBytes, once, transactionOn } = require("./once.js");
 
 const SWEEP_INTERVAL_MS = 30_000;
-const SWEEP_BATCH_SIZE = 1000;
+// Delete in small batches. A large batch of large responses could exceed a `statement_timeout` on every attempt.
+const SWEEP_BATCH_SIZE = 100;
 
 // Limit the wait for a connection. Handlers that use `pool` instead of `tx` could otherwise block each other forever.
 const pool = new Pool({ connectionString: process.env.DATABASE_URL, connectionTimeoutMillis: 10_000 });

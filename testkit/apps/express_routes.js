@@ -65,3 +65,9 @@ const handlers = {
 for (const [name, handler] of Object.entries(handlers)) {
   app.post(`/${name}`, protect((request, tx) => insert(tx).then(() => handler(request, tx))));
 }
+
+// Runs the example's sweep now, so that a test need not wait for its interval.
+app.post("/sweep", async (request, response) => {
+  await deleteExpiredRecords();
+  response.sendStatus(204);
+});

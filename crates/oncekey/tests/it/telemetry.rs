@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, Key, KeyName, LocalRecorderGuard, Metadata, Recorder, SharedString, Unit};
 use metrics_util::registry::{AtomicStorage, Registry};
-use oncekey_testkit::wait_until;
+use oncekey_testkit::{BACKLOG_ON_SLOW_DISK, wait_until};
 
 use crate::fixture::Shop;
 use crate::steps::send;
@@ -99,14 +99,9 @@ async fn each_request_counts_once() {
 }
 
 #[tokio::test]
-async fn expired_records_are_deleted() {
+async fn expired_records_are_deleted_in_small_batches() {
     let (shop, metrics) = (Shop::open().await, Metrics::capture());
-    shop.execute(
-        "SELECT count(oncekey.complete_text(claim, 200, '{}', '')) FROM generate_series(1, 1500) AS n, \
-         oncekey.claim('old', n::text, sha256(''), ttl => '1 ms')",
-    )
-    .await;
-    shop.wait_for_count("oncekey.idempotency_keys WHERE expires_at > now()", 0).await;
+    shop.execute(BACKLOG_ON_SLOW_DISK).await;
     send(&shop.once().await, "k", "insert a").await;
     metrics.wait_for("oncekey_store_up", 1.0).await;
     assert_eq!(metrics.get("oncekey_records_deleted_total"), 1500.0);

@@ -1,7 +1,9 @@
 //! The Express example's `once`, used as a reader would use it in a larger application.
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{Client, CommitFaultProxy, PostgresServer, Process, TestRequest, docs, free_address, node};
+use oncekey_testkit::{
+    BACKLOG_ON_SLOW_DISK, Client, CommitFaultProxy, PostgresServer, Process, TestRequest, docs, free_address, node,
+};
 
 use super::application::Example;
 use super::{Sql, order};
@@ -189,4 +191,14 @@ async fn duplicate_polls_less_and_less_often() {
     // The first delay alone would allow 200 polls in the ten seconds of the wait.
     let polls = proxy.statements("oncekey.claim");
     assert!((2..30).contains(&polls), "{polls}");
+}
+
+#[tokio::test]
+async fn sweep_deletes_a_backlog_in_small_batches() {
+    let database = postgres_url().await;
+    let (_process, client) = start(&database).await;
+    let sql = Sql::connect(&database).await;
+    sql.execute(BACKLOG_ON_SLOW_DISK).await;
+    assert_eq!(send(&client, &TestRequest::post("/sweep")).await, (204, false));
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 0);
 }
