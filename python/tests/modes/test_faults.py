@@ -87,11 +87,13 @@ def test_retry_resumes_if_a_failover_loses_the_response_that_it_was_about_to_rep
                 "response_status = NULL, response_head = NULL, response_body = NULL WHERE idempotency_key = %s",
                 key,
             )
-            database.pass_time(key, "1 hour")
+            database.pass_time(key, "10 minutes")
         return found
 
     monkeypatch.setattr(Functions, "claim", claim_and_fail_over)
-    app, idempotency = FastAPI(), Idempotency(database.url("postgresql+psycopg"), scope=lambda: "alice")
+    # Turn sweeps off, and keep the record too young to be reported. If either had it locked, the retry would get a 503.
+    idempotency = Idempotency(database.url("postgresql+psycopg"), scope=lambda: "alice", sweep_interval=None)
+    app = FastAPI()
     idempotency.init_app(app)
     app.post("/", dependencies=[Depends(idempotency.resumable())])(lambda: next(attempts))
     with TestClient(app, headers={"Idempotency-Key": key}) as client:
