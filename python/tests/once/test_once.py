@@ -6,10 +6,13 @@ import tracemalloc
 import uuid
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, ExitStack, suppress
+from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
+from enum import Enum
 from functools import partial
 from typing import Any
+from unittest.mock import Mock
 from uuid import uuid4
 
 import asyncpg
@@ -168,6 +171,21 @@ def test_duplicate_waits_and_then_gives_up(engine: Engine, key: str) -> None:
     assert waiters[0].result() == (True, None)
 
 
+def test_waiting_duplicate_of_aonce_leaves_the_event_loop_free(
+    database: Database, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A blocking sleep would stall every task of the loop, including the call that the duplicate waits for."""
+    monkeypatch.setattr("oncekey._once.call.time", Mock(sleep=fail))
+    engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+    deliver = partial(oncekey.aonce, engine, scope="billing", key=key)
+
+    async def deliver_duplicate(db: Any) -> None:
+        with pytest.raises(oncekey.InProgressError):
+            await deliver(fail, duplicate_wait=timedelta(milliseconds=50))
+
+    asyncio.run(deliver(deliver_duplicate))
+
+
 @pytest.mark.parametrize("source", CONNECTIONS, indirect=True)
 def test_open_transaction_is_refused_unless_the_call_joins_it(database: Database, source: Any, key: str) -> None:
     execute(source, INSERT.format(key, "rolled back"))
@@ -214,6 +232,23 @@ def test_result_after_a_caught_database_error_is_refused(source: Any, key: str, 
 
     with pytest.raises(oncekey.TransactionError, match="savepoint"):
         consume(source, key, then=catch, enabled=enabled)
+
+
+def test_result_after_closing_the_connection_is_refused_without_a_claim(database: Database, key: str) -> None:
+    """psycopg leaves the transaction block of a closed connection without an error, although its writes are lost."""
+    with pytest.raises(psycopg.OperationalError, match="closed"):
+        consume(database.connect(), key, then=lambda db: db.close(), enabled=False)
+
+
+def test_function_does_not_run_if_its_key_has_an_unknown_outcome(database: Database, engine: Engine, key: str) -> None:
+    consume(engine, key)
+    database.execute(
+        "UPDATE oncekey.idempotency_keys SET state = 'unknown', transactional = false, response_status = NULL "
+        "WHERE idempotency_key = %s",
+        key,
+    )
+    with pytest.raises(oncekey.OncekeyError, match="an operator must resolve it"):
+        consume(engine, key, then=fail)
 
 
 def test_handlers_and_a_webhook_share_one_key(database: Database, engine: Engine, key: str) -> None:
@@ -341,6 +376,21 @@ def test_wrong_asynchronous_function_records_nothing(database: Database, key: st
     assert database.record(key) is None
 
 
+def test_task_that_a_function_returns_is_cancelled(database: Database, key: str) -> None:
+    """The call fails and frees its key, so the task would otherwise do the work again for each delivery."""
+    engine, calls = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool), []
+
+    async def charge() -> None:
+        calls.append("charge")
+
+    async def start_task(db: Any) -> Any:
+        return asyncio.create_task(charge())
+
+    with pytest.raises(TypeError, match="await its work"):
+        asyncio.run(oncekey.aonce(engine, start_task, scope="billing", key=key))
+    assert (calls, database.record(key)) == ([], None)
+
+
 def test_function_has_its_own_operation(engine: Engine, key: str) -> None:
     derived = []
 
@@ -400,6 +450,8 @@ def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> Non
         consume(database.url(), key)
     with pytest.raises(oncekey.ConfigurationError, match="use `await aonce"):
         consume(create_async_engine(database.url("postgresql+asyncpg")), key)
+    with pytest.raises(oncekey.ConfigurationError, match="use `once"):
+        asyncio.run(oncekey.aonce(engine, save_later, key, scope="billing", key=key))
     with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
         consume(engine.execution_options(isolation_level="AUTOCOMMIT"), key)
     with pytest.raises(ValueError, match="must not be empty"):
@@ -449,6 +501,20 @@ def test_exponent_of_a_decimal_costs_no_memory(engine: Engine, key: str, number:
     finally:
         tracemalloc.stop()
     assert peak < 10_000_000
+
+
+def test_enums_dataclasses_and_sets_are_compared_by_their_contents() -> None:
+    class Size(Enum):
+        SMALL = "s"
+
+    @dataclass
+    class Item:
+        size: Size
+        shelves: set[int]
+
+    # These numbers collide in a small set, which then iterates in the order of insertion.
+    for shelves in ([0, 8], [8, 0]):
+        assert encode_payload(Item(Size.SMALL, set(shelves))) == encode_payload({"size": "s", "shelves": [0, 8]})
 
 
 def test_decimals_are_the_same_payload_exactly_if_they_are_equal() -> None:

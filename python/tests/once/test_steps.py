@@ -233,12 +233,43 @@ def test_disabled_step_runs_every_time_without_postgresql(tmp_path: Any) -> None
         lambda db: db.add(Entry(name="pending")),
         lambda db: db.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'text')")),
         lambda db: (db.commit(), db.begin()),
+        lambda db: db.begin_nested(),
+        lambda db: db.delete(db.get_one(Entry, -1)),
+        lambda db: setattr(db.get_one(Entry, -1), "name", "changed"),
     ],
-    ids=["flushed", "pending", "text", "explicit"],
+    ids=["flushed", "pending", "text", "explicit", "savepoint", "deleted", "changed"],
 )
 def test_step_refuses_a_transaction_that_is_in_use(database: Database, engine: Engine, before: Any) -> None:
+    database.execute("INSERT INTO entries VALUES (-1, 'cart', 'tea')")
     with pytest.raises(oncekey.TransactionError, match="already open"):
         serve(engine, lambda db, name: (before(db), step("save", db, save)))()
+    assert database.entries("key") == []
+
+
+def test_step_refuses_the_open_transaction_of_a_plain_connection(database: Database, engine: Engine) -> None:
+    with engine.connect() as connection:
+        connection.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'outside')"))
+        with pytest.raises(oncekey.TransactionError, match="already open"):
+            serve(engine, lambda db, name: step("save", connection, lambda _: None))()
+    assert database.entries("key") == []
+
+
+def test_step_commits_nothing_after_a_rollback_that_the_session_did_not_see(database: Database, engine: Engine) -> None:
+    def roll_back_and_save(db: Session) -> int:
+        db.connection().connection.rollback()  # This is the driver's connection.
+        return save(db)
+
+    with pytest.raises(oncekey.TransactionError, match="ended or closed too early"):
+        serve(engine, lambda db, name: step("save", db, roll_back_and_save))()
+    assert database.entries("key") == []
+
+
+def test_step_works_in_a_test_suites_transaction_that_has_written(database: Database, engine: Engine) -> None:
+    with engine.connect() as connection, Session(connection, join_transaction_mode="create_savepoint") as session:
+        connection.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'fixture')"))
+        post = serve(engine, lambda db, name: step("save", session, save))
+        session.get_one(Entry, 1)  # Begin the session's transaction, as authentication does.
+        assert post().json() == 2
     assert database.entries("key") == []
 
 

@@ -175,6 +175,18 @@ def test_change_by_a_flush_listener_is_saved(shop: Shop) -> None:
     assert (shop.post().status_code, shop.balance()) == (200, 990)
 
 
+@only_sync
+def test_listener_that_never_stops_making_changes_commits_nothing(shop: Shop) -> None:
+    def handler(db: Session) -> None:
+        event.listen(db, "after_flush_postexec", lambda *_: db.add(Order()))
+        place_order(db)
+
+    shop.serve(handler)
+    with pytest.raises(TransactionError, match="check its listeners"):
+        shop.post()
+    assert shop.orders() == []
+
+
 def test_plain_commit_is_refused_with_the_replacement(inside: Any) -> None:
     with pytest.raises(TransactionError, match=r"commit_or_flush.* must not queue a task.* release a lock"):
         inside(Session.commit)
@@ -279,6 +291,13 @@ def test_each_callback_must_commit_its_own_writes(shop: Shop, inside: Any, caplo
     failed, uncommitted = (record for record in caplog.records if record.levelname == "ERROR")
     assert (shop.orders(), failed.exc_info[0]) == ([3], ZeroDivisionError)
     assert "did not commit its own writes" in uncommitted.message
+
+
+@only_sync
+def test_exit_during_a_callback_stops_the_worker_and_keeps_the_commit(shop: Shop) -> None:
+    with pytest.raises(SystemExit):
+        shop.run_job(lambda db: once(db, partial(place_order, then=sys.exit)))
+    assert (shop.orders(), shop.database.record("key")) == ([1], "completed")
 
 
 def test_callback_that_reads_leaves_no_transaction_for_the_next_once(shop: Shop) -> None:

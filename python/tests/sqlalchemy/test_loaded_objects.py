@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 import pytest
-from fastapi import Response
+from fastapi import Depends, Response
 from sqlalchemy import select, text
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, selectinload
 
 from tests.support.harness import in_background
-from tests.support.sessions import Shop, Wallet, Work
+from tests.support.sessions import Order, Shop, Wallet, Work
 
 LOCKS: dict[str, Work] = {
     "select": lambda db: db.scalars(select(Wallet).with_for_update()).one(),
@@ -89,3 +89,31 @@ def test_advisory_lock_needs_the_guides_expire_all(shop: Shop, expires: bool, ba
 
     shop.serve(debit, shop.transactional, shop.background_task(task))
     assert (shop.post().status_code, shop.balance()) == (200, balance)
+
+
+def test_rolled_back_debit_is_not_saved_by_a_background_task(shop: Shop) -> None:
+    """A flushed object looks unchanged. If oncekey kept it loaded, the task would start from the debited balance."""
+
+    def debit_and_decline(db: Session) -> Response:
+        debit(db)
+        return Response(status_code=402)
+
+    def task(db: Session) -> None:
+        take_fee(db, lambda db: db.get_one(Wallet, 1))  # A lock would reload the balance.
+
+    shop.serve(debit_and_decline, shop.background_task(task), shop.transactional)
+    assert (shop.post().status_code, shop.balance()) == (402, 999)
+
+
+def test_loaded_collection_stays_readable_without_its_rolled_back_item(shop: Shop) -> None:
+    wallets = []
+
+    def authenticate(db: Session) -> None:
+        wallets.append(db.get_one(Wallet, 1, options=[selectinload(Wallet.orders)]))
+
+    def order_and_decline(db: Session) -> Response:
+        wallets[0].orders.append(Order())
+        return Response(status_code=402)
+
+    shop.serve(order_and_decline, Depends(shop.adapt(authenticate)), shop.transactional)
+    assert (shop.post().status_code, wallets[0].orders) == (402, [])

@@ -6,17 +6,20 @@ from functools import partial
 from typing import Annotated, Any
 
 import pytest
-from fastapi import Depends, FastAPI, HTTPException, Request
+from fastapi import Depends, FastAPI, HTTPException, Request, Response
 from fastapi.testclient import TestClient
 from sqlalchemy import JSON, Engine, NullPool, Select, create_engine, insert, select, text
+from sqlalchemy.exc import IntegrityError, InvalidRequestError
 from sqlalchemy.ext.mutable import MutableDict
 from sqlalchemy.orm import Mapped, Session, mapped_column
 from sqlalchemy.orm.exc import StaleDataError
 
 import oncekey
 from oncekey.fastapi import Idempotency
+from oncekey.sqlalchemy import commit_or_flush
 from tests.support.entries import INSERT, Base, Entry
 from tests.support.harness import Database, is_replay
+from tests.support.sessions import Order, Shop, Wallet
 
 KEY = {"Idempotency-Key": "key"}
 
@@ -127,6 +130,14 @@ def test_write_on_a_second_connection_commits_nothing(
     assert (database.entries("key"), database.record("key")) == ([], None)
 
 
+def test_session_can_write_to_its_second_bind_after_the_commit(database: Database) -> None:
+    with Session(connect(database), binds={Entry: connect(database)}) as session:
+        oncekey.once(session, lambda _: None, scope="orders", key="key")
+        session.add(Entry())
+        session.commit()
+    assert database.entries("key") == ["order"]
+
+
 def test_session_without_a_default_bind_is_told_to_get_one(database: Database, protect: Any) -> None:
     with pytest.raises(oncekey.TransactionError, match="bind=engine"):
         protect(partial(Session, binds={Entry: connect(database)}), WRITES["pending"])
@@ -192,6 +203,61 @@ def test_execution_option_that_is_in_effect_can_be_repeated(database: Database, 
     create_session = partial(Session, connect(database, execution_options=option))
     protect(create_session, lambda db: (db.connection(execution_options=option), db.add(Entry())))
     assert database.entries("key") == ["order"]
+
+
+def test_nothing_commits_after_a_rollback_that_the_session_did_not_see(database: Database, protect: Any) -> None:
+    """The rollback removes the claim, so the later write would commit without a key, and repeat with each retry."""
+
+    def handler(db: Session) -> None:
+        db.connection().connection.rollback()  # This is the driver's connection.
+        db.add(Entry())
+
+    with pytest.raises(oncekey.TransactionError, match="ended or closed too early"):
+        protect(partial(Session, connect(database)), handler)
+    assert (database.entries("key"), database.record("key")) == ([], None)
+
+
+@pytest.mark.parametrize("headers", [KEY, {}], ids=["key", "no key"])
+def test_success_after_closing_the_session_is_an_error(shop: Shop, headers: dict[str, str]) -> None:
+    """Closing the session discards the order. Without a key, there is no missing claim that would reveal the loss."""
+
+    def handler(db: Session) -> None:
+        with db:
+            db.add(Order())
+            commit_or_flush(db)
+
+    shop.serve(handler)
+    with pytest.raises(oncekey.TransactionError, match="ended or closed too early"):
+        shop.post(headers)
+    assert shop.orders() == []
+
+
+def test_error_after_a_caught_flush_failure_is_recorded_without_its_writes(shop: Shop) -> None:
+    def handler(db: Session) -> Response:
+        db.add_all([Order(), Wallet(id=1, balance=0)])
+        with suppress(IntegrityError):
+            db.flush()
+        return Response(status_code=409, headers={"Oncekey-Outcome": "completed"})
+
+    shop.serve(handler)
+    assert (shop.post().status_code, is_replay(shop.post()), shop.orders()) == (409, True, [])
+
+
+def query_after_a_failed_flush(db: Session) -> None:
+    db.add(Account(id=1, wallet={}, roles=[]))
+    with suppress(IntegrityError):
+        db.flush()
+    db.get(Entry, 1)
+
+
+@pytest.mark.parametrize(
+    ("handler", "advice"), [(query_after_a_failed_flush, "Put a savepoint around"), (Session.begin, "Remove `begin")]
+)
+def test_sqlalchemys_error_about_the_transaction_names_the_fix(
+    database: Database, protect: Any, handler: Any, advice: str
+) -> None:
+    with pytest.raises(InvalidRequestError, match=advice):
+        protect(partial(Session, connect(database)), handler)
 
 
 def balance(database: Database) -> int:
