@@ -106,3 +106,44 @@ def test_middleware_cannot_claim_a_second_key_while_it_claims_the_first(shop: Sh
     shop.serve(lambda db: db.add(Order()), Depends(transactional))
     shop.post()
     assert (results[0], type(results[1]), shop.orders()) == ((200, False), ConfigurationError, [1])
+
+
+@pytest.mark.parametrize("shop", ["async"], indirect=True)
+@pytest.mark.parametrize("second", [("alice", b"other"), ("bob", b"key")], ids=["another key", "another caller"])
+def test_next_item_of_a_batch_does_not_run_under_the_claim_of_a_failed_one(shop: Shop, second: Any) -> None:
+    """Otherwise its retry would order again, and a retry of the failed item would get its response."""
+    batches = iter([[("alice", b"key"), second], [second]])
+    statuses, results = iter([402, 201, 201]), []
+
+    @shop.app.add_middleware
+    def batch(app: Any) -> Any:
+        async def middleware(scope: Any, receive: Any, send: Any) -> None:
+            for user, key in next(batches):
+                results.append(await send_item(app, {**scope, "user": user}, key))
+            await Response()(scope, receive, send)
+
+        return middleware
+
+    def get_user(request: Request) -> str:
+        return request.user
+
+    shop.serve(lambda db: Response(status_code=next(statuses)), Depends(shop.idempotency.at_most_once(scope=get_user)))
+    shop.post()
+    shop.post()
+    assert results == [(402, False), (201, False), (201, True)]
+
+
+@pytest.mark.parametrize("shop", ["async"], indirect=True)
+def test_item_that_a_batch_repeats_after_its_success_does_not_run_again(shop: Shop) -> None:
+    @shop.app.add_middleware
+    def batch(app: Any) -> Any:
+        async def middleware(scope: Any, receive: Any, send: Any) -> None:
+            for _ in range(2):
+                await send_item(app, {**scope}, b"key")
+            await Response()(scope, receive, send)
+
+        return middleware
+
+    shop.serve(lambda db: (db.add(Order()), db.commit()), protection(shop, "at-most-once"))
+    shop.post()
+    assert shop.orders() == [1]

@@ -1,5 +1,6 @@
 """The scope, access checks and other dependencies, before and after the claim."""
 
+from collections.abc import Iterator
 from typing import Annotated, Any
 
 import pytest
@@ -99,3 +100,13 @@ def test_check_that_reads_an_ignored_value_of_the_body_is_refused(engine: Engine
     app.post("/", dependencies=[Depends(check_code), Depends(idempotency.at_most_once())])(lambda: None)
     with pytest.raises(oncekey.ConfigurationError, match="reads the body before oncekey"), TestClient(app):
         pass
+
+
+def test_dependency_that_fails_while_the_handler_is_skipped_does_not_hide_the_replay(engine: Engine) -> None:
+    def authenticate() -> Iterator[str]:
+        try:
+            yield "alice"
+        except Exception as error:
+            raise LookupError from error
+
+    post_twice(protect(engine, unique, scope=authenticate))

@@ -10,8 +10,9 @@ from fastapi.responses import JSONResponse
 from fastapi.testclient import TestClient
 from sqlalchemy import Engine
 
-from tests.support.fastapi_routes import KEY, Db, crash, create_order, post_twice, protect, send_twice
+from tests.support.fastapi_routes import KEY, Db, crash, create_order, post_all, post_twice, protect, send_twice
 from tests.support.harness import Database, problem, unique
+from tests.support.sessions import Order, Shop
 
 
 @pytest.mark.parametrize("is_async", [False, True])
@@ -25,6 +26,14 @@ def test_response_of_a_custom_exception_handler_is_replayed(engine: Engine, is_a
     app = protect(engine, crash)
     app.add_exception_handler(Exception, ahandle if is_async else handle)
     assert post_twice(app, 500).json().keys() == {"incident"}
+
+
+def test_crash_is_recorded_even_if_its_exception_handler_fails(database: Database, engine: Engine) -> None:
+    app = protect(engine, crash)
+    app.add_exception_handler(Exception, lambda *_: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        TestClient(app).post("/", headers=KEY)
+    assert database.record("key") == "completed"
 
 
 def test_unhandled_exception_still_reaches_the_server(engine: Engine, mode: str) -> None:
@@ -112,6 +121,33 @@ def test_timeout_after_a_commit_blocks_the_key(database: Database, engine: Engin
         app.add_middleware(lambda app: partial(limited_app, app))
     assert [problem(response) for response in send_twice(app)] == [(status, None), (504, "outcome-unknown")]
     assert database.entries("key") == ["order"]
+
+
+@pytest.mark.parametrize("shop", ["async"], indirect=True)
+def test_handler_that_middleware_leaves_running_commits_all_its_writes_with_its_key(shop: Shop) -> None:
+    has_ordered, may_finish, tasks = asyncio.Event(), asyncio.Event(), []
+
+    @shop.app.post("/", dependencies=[shop.transactional])
+    async def order_twice(db: shop.Db) -> None:
+        db.add(Order())
+        await db.flush()
+        has_ordered.set()
+        await may_finish.wait()
+        db.add(Order())
+
+    async def stop_waiting(app: Any, scope: Any, receive: Any, send: Any) -> None:
+        tasks.append(asyncio.create_task(app(scope, receive, asyncio.Queue().put)))
+        await has_ordered.wait()
+        await JSONResponse("too slow", 504)(scope, receive, send)
+
+    async def post_and_finish() -> None:
+        assert await post_all(shop.app, ["key"]) == {504}
+        may_finish.set()
+        await tasks[0]
+
+    shop.app.add_middleware(lambda app: partial(stop_waiting, app))
+    asyncio.run(post_and_finish())
+    assert (shop.orders(), shop.database.record("key")) == ([1, 2], "completed")
 
 
 def test_outcome_that_is_raised_is_not_taken_for_a_later_failure(engine: Engine) -> None:

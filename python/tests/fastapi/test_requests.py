@@ -1,5 +1,6 @@
 """Bodies, forms, headers and validation errors: what is compared, recorded and replayed."""
 
+import gzip
 import inspect
 import logging
 from typing import Annotated, Any
@@ -15,7 +16,7 @@ from sqlmodel import SQLModel
 
 import oncekey
 from oncekey.fastapi import Idempotency
-from tests.support.fastapi_routes import KEY, Db, account, create_order, dependency, protect, send_twice
+from tests.support.fastapi_routes import KEY, Db, account, create_order, dependency, post_twice, protect, send_twice
 from tests.support.harness import Database, is_replay, problem, unique
 
 
@@ -65,6 +66,33 @@ def test_request_without_a_claim_has_a_random_operation(engine: Engine, mode: st
         ids = [client.request(method, "/").json() for method in ("POST", "POST", "GET")]
         app.dependency_overrides[app.state.idempotency] = lambda: None
         assert len({*ids, client.post("/").json()}) == 4
+
+
+def test_response_whose_headers_are_too_large_to_store_does_not_run_again(engine: Engine, mode: str) -> None:
+    app = protect(engine, lambda: JSONResponse("ordered", headers={"Link": "a" * 70_000}), mode)
+    assert [problem(response) for response in send_twice(app)] == [(200, None), (409, "response-not-stored")]
+
+
+def test_invalid_outcome_header_does_not_keep_an_at_most_once_response_from_its_record(
+    engine: Engine, caplog: pytest.LogCaptureFixture
+) -> None:
+    post_twice(protect(engine, lambda: JSONResponse(unique(), headers={"Oncekey-Outcome": "done"})))
+    assert "ignoring a response header" in caplog.text
+
+
+def test_body_that_exceeds_the_limit_when_it_is_decompressed_is_refused(engine: Engine) -> None:
+    client = TestClient(protect(engine, unique, max_request_size=1024), headers=KEY)
+    response = client.post("/", content=gzip.compress(b"a" * 2000), headers={"Content-Encoding": "gzip"})
+    assert problem(response) == (413, "body-too-large")
+
+
+def test_lookup_compares_a_retry_with_the_settings_of_its_record(engine: Engine) -> None:
+    """A later dependency makes this route look the key up before it claims it (F9)."""
+
+    def create(session: Db, _: Annotated[str, Depends(unique)]) -> None: ...
+
+    apps = [protect(engine, create, "transactional", fingerprint_headers=names) for names in ([], ["X-Region"])]
+    assert [is_replay(TestClient(app).post("/", headers={**KEY, "X-Region": "eu"})) for app in apps] == [False, True]
 
 
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:

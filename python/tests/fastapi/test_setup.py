@@ -8,6 +8,7 @@ import pytest
 from fastapi import APIRouter, Depends, FastAPI, Header, Security
 from fastapi.testclient import TestClient
 from sqlalchemy import Engine, NullPool, create_engine
+from sqlalchemy.orm import sessionmaker
 from sqlmodel import Session, SQLModel
 
 import oncekey
@@ -206,3 +207,27 @@ def test_misuse_is_reported(engine: Engine) -> None:
     idempotency.init_app(app)
     with pytest.raises(TypeError, match="the scope must be a str, an int or a UUID, not object"):
         TestClient(app).post("/", headers=KEY)
+
+
+def test_route_that_is_added_after_the_first_request_is_protected(engine: Engine) -> None:
+    app = protect(engine, create_order)
+    with TestClient(app, headers=KEY) as client:
+        client.post("/", headers={"Idempotency-Key": "earlier"})
+        app.post("/late", dependencies=[Depends(dependency(app, "at-most-once"))])(create_order)
+        assert [is_replay(client.post("/late")) for _ in range(2)] == [False, True]
+
+
+def test_protection_that_only_an_override_adds_is_refused(engine: Engine) -> None:
+    def placeholder() -> None: ...
+
+    app = protect(engine, create_order)
+    app.post("/hidden", dependencies=[Depends(placeholder)])(create_order)
+    app.dependency_overrides[placeholder] = dependency(app, "at-most-once")
+    with pytest.raises(oncekey.ConfigurationError, match="among the declared dependencies"):
+        TestClient(app).post("/hidden", headers=KEY)
+
+
+def test_database_can_be_a_sessionmaker_but_not_a_session(engine: Engine) -> None:
+    post_twice(protect(sessionmaker(engine), unique))
+    with pytest.raises(oncekey.ConfigurationError, match="cannot share one connection"):
+        protect(Session(engine), unique)

@@ -9,13 +9,14 @@ from typing import Any
 
 import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI, Request
-from fastapi.responses import JSONResponse, StreamingResponse
+from fastapi.responses import FileResponse, JSONResponse, StreamingResponse
 from fastapi.testclient import TestClient
 from sqlalchemy import Engine
 from starlette.background import BackgroundTask
+from starlette.requests import ClientDisconnect
 
 from oncekey.fastapi import Idempotency
-from tests.support.fastapi_routes import KEY, Db, post_twice, protect, send_twice
+from tests.support.fastapi_routes import KEY, Db, dependency, post_twice, protect, send_twice
 from tests.support.harness import Database, is_replay, problem, wait_until
 
 
@@ -116,16 +117,55 @@ def test_generator_of_events_is_recorded_only_if_it_did_not_raise(
     assert database.record("key") == record
 
 
-def test_stream_outlives_a_client_whose_departure_is_an_error_of_send(database: Database) -> None:
-    async def send(message: Any) -> None:
-        raise ConnectionResetError
+def test_exception_after_the_last_event_of_a_generator_is_unknown(database: Database, engine: Engine) -> None:
+    """A task stands in for a generator whose exception arrives only after FastAPI has ended the body."""
+    sse = pytest.importorskip("fastapi.sse", reason="FastAPI has server-sent events since 0.135")
+    app = protect(engine, lambda: None)
+
+    @app.post(
+        "/events", response_class=sse.EventSourceResponse, dependencies=[Depends(dependency(app, "at-most-once"))]
+    )
+    async def answer(tasks: BackgroundTasks) -> AsyncIterator[int]:
+        tasks.add_task(int, "not a number")
+        yield 1
+
+    assert TestClient(app, raise_server_exceptions=False).post("/events", headers=KEY).status_code == 200
+    assert database.record("key") == "unknown"
+
+
+async def send_to_departed_client(message: Any) -> None:
+    raise ConnectionResetError
+
+
+def post_with_send(app: FastAPI, send: Any, **scope: Any) -> None:
+    """Sends a request as a server does that follows version 2.4 of ASGI's HTTP specification."""
 
     async def receive() -> dict[str, Any]:
         return {"type": "http.request"}
 
-    app = protect(database.url(), lambda: StreamingResponse(iter([b"a", b"b"])))
-    scope = {"type": "http", "asgi": {"spec_version": "2.4"}, "method": "POST", "path": "/", "query_string": b""}
+    scope |= {"type": "http", "asgi": {"spec_version": "2.4"}, "method": "POST", "path": "/", "query_string": b""}
     asyncio.run(app({**scope, "headers": [(b"idempotency-key", b"key")]}, receive, send))
+
+
+def test_stream_outlives_a_client_whose_departure_is_an_error_of_send(database: Database) -> None:
+    app = protect(database.url(), lambda: StreamingResponse(iter([b"a", b"b"])))
+    post_with_send(app, send_to_departed_client)
     with TestClient(app) as client:
         retry = client.post("/", headers=KEY)
     assert (is_replay(retry), retry.content) == (True, b"ab")
+
+
+def test_stream_that_a_failed_send_stops_after_the_grace_period_is_unknown(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("oncekey._messages.STREAM_GRACE_SECONDS", 0)
+    app = protect(database.url(), lambda: StreamingResponse(iter([b"a", b"b"])))
+    with suppress(ClientDisconnect):
+        post_with_send(app, send_to_departed_client)
+    assert database.record("key") == "unknown"
+
+
+def test_file_that_the_server_sends_by_itself_is_not_replayed_as_empty(database: Database) -> None:
+    app = protect(database.url(), lambda: FileResponse(__file__))
+    post_with_send(app, asyncio.Queue().put, extensions={"http.response.pathsend": {}})
+    assert problem(TestClient(app).post("/", headers=KEY)) == (409, "response-not-stored")

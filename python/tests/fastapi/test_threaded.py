@@ -209,6 +209,30 @@ def test_failed_commit_is_answered_instead_of_the_success(database: Database, en
     assert (problem(response), receipts, database.entries("key")) == ((503, "store-unavailable"), [], [])
 
 
+def test_handler_does_not_run_if_a_failover_has_made_its_database_read_only(engine: Engine) -> None:
+    calls = []
+    app = protect(engine, lambda: calls.append("handler"), "transactional")
+    app.state.engine = engine.execution_options(postgresql_readonly=True)
+    assert (problem(TestClient(app).post("/", headers=KEY)), calls) == ((503, "store-unavailable"), [])
+
+
+def test_request_without_a_key_commits_the_writes_of_a_later_dependency(database: Database, engine: Engine) -> None:
+    def create(session: Db, _: Annotated[Entry, Depends(create_order)]) -> None: ...
+
+    TestClient(protect(engine, create, "transactional", require_key=False)).post("/").raise_for_status()
+    assert database.entries("key") == ["order"]
+
+
+def test_handler_commits_once_if_a_tracer_hides_oncekeys_wrapper(database: Database, engine: Engine) -> None:
+    app = protect(engine, create_order, "transactional")
+    TestClient(app).post("/", headers={"Idempotency-Key": "earlier"})  # The first request wraps the handler.
+    route: Any = app.routes[-1]
+    wrapped = route.dependant.call
+    route.dependant.call = lambda **arguments: wrapped(**arguments)
+    post_twice(app)
+    assert database.entries("key") == ["order"] * 2
+
+
 def test_exception_handlers_see_a_deferred_constraint(engine: Engine) -> None:
     def create(session: Db) -> None:
         session.connection().execute(text("INSERT INTO children VALUES ('nobody')"))

@@ -2,19 +2,23 @@
 
 from collections.abc import Callable, Iterator
 from typing import Annotated, Any
+from unittest.mock import Mock
 
 import pytest
-from fastapi import Depends, FastAPI, HTTPException, Request, Security
+from fastapi import Depends, FastAPI, HTTPException, Request, Response, Security
 from fastapi.responses import JSONResponse
 from fastapi.routing import APIRoute
 from fastapi.security import SecurityScopes
 from fastapi.testclient import TestClient
-from sqlalchemy import Engine, NullPool, create_engine, text
+from sqlalchemy import Connection, Engine, NullPool, create_engine, text
+from sqlalchemy.exc import DBAPIError
 from sqlmodel import Session
 from starlette.background import BackgroundTask
 
 import oncekey
+from oncekey._store.functions import Functions
 from oncekey.fastapi import Idempotency
+from tests.support.entries import INSERT
 from tests.support.fastapi_routes import (
     KEY,
     Db,
@@ -26,7 +30,8 @@ from tests.support.fastapi_routes import (
     protect,
     protect_async,
 )
-from tests.support.harness import Database, unique
+from tests.support.harness import TIMEOUT, Database, in_background, is_replay, problem, unique
+from tests.support.sessions import Order, Shop
 
 
 def test_sqlmodel_handler_works_in_both_modes(database: Database, engine: Engine, mode: str) -> None:
@@ -47,6 +52,60 @@ def test_rollback_includes_the_uncommitted_writes_of_authentication(
 
     post_twice(protect(engine, create, mode, authenticate), 400)
     assert database.entries("key") == []
+
+
+def test_request_that_rolled_back_yields_to_the_duplicate_that_took_its_key(shop: Shop) -> None:
+    """The handler's rollback frees the key. Committing its later writes too would give one key two effects."""
+    is_first = iter([True, False])
+
+    def order(db: Session) -> Response:
+        if not next(is_first):
+            db.add(Order())
+            return Response(status_code=201)
+        db.rollback()
+        in_background(shop.post).result(TIMEOUT)
+        db.add(Order())
+        return Response(status_code=402, headers={"Oncekey-Outcome": "completed"})
+
+    shop.serve(order)
+    response = shop.post()
+    assert (response.status_code, is_replay(response), shop.orders()) == (201, True, [1])
+
+
+def test_request_without_a_key_is_not_told_to_retry_a_failed_commit(shop: Shop) -> None:
+    """A commit on a lost connection may have succeeded, and without a key, the retry would order again."""
+
+    def order(db: Session) -> None:
+        shop.database.execute("SELECT pg_terminate_backend(%s, 60000)", db.scalar(text("SELECT pg_backend_pid()")))
+
+    shop.serve(order)
+    assert problem(shop.post()) == (503, "store-unavailable")
+    with pytest.raises(DBAPIError):
+        shop.post({})
+
+
+def test_error_that_cannot_be_recorded_is_not_sent_as_final(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The key is still free, so a delayed duplicate could succeed after the client has been told of a refusal."""
+    monkeypatch.setattr(Functions, "complete", Mock(side_effect=TimeoutError))
+    shop.serve(lambda db: Response(status_code=402))
+    assert (problem(shop.post()), shop.database.record("key")) == ((503, "store-unavailable"), None)
+
+
+def test_open_transaction_of_a_plain_connection_is_taken_over_and_committed(database: Database, engine: Engine) -> None:
+    """If oncekey only set a savepoint, closing the connection would discard the order after the client got a 200."""
+
+    def get_connection() -> Iterator[Connection]:
+        with engine.connect() as connection:
+            connection.execute(text("SELECT 'alice'"))
+            yield connection
+
+    def create(db: Annotated[Connection, Depends(get_session)]) -> None:
+        db.execute(text(INSERT))
+
+    app = protect(engine, create, "transactional")
+    app.dependency_overrides[get_session] = get_connection
+    post_twice(app)
+    assert database.entries("key") == ["order"]
 
 
 def test_overridden_session_carries_the_transaction(database: Database, engine: Engine) -> None:

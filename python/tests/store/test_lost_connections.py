@@ -1,13 +1,18 @@
 """oncekey's own connections are slow, cut or silent, also in the middle of a claim."""
 
+import asyncio
 import time
+from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from fastapi import Depends, FastAPI
+from fastapi import Depends, FastAPI, Response
 from fastapi.testclient import TestClient
 
+from oncekey._drivers import adapt
+from oncekey._store.functions import Found, Functions
 from oncekey.fastapi import Idempotency
+from tests.support.fastapi_routes import KEY, protect
 from tests.support.faults import commits_wait, cut_blocked_connections
 from tests.support.harness import (
     MODE_PATHS,
@@ -86,6 +91,27 @@ def test_handler_runs_once_after_the_acknowledgement_of_its_claim_is_lost(
         retry = server.post(path, key, "insert order")
         assert (retry.status_code, is_replay(retry)) == (201, first.is_success)
     assert database.entries(key) == ["order"]
+
+
+def test_delayed_claim_cannot_block_a_key_that_its_request_has_freed(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Simulates a claim that is delayed in the network, and reaches PostgreSQL after its request has ended."""
+    claim, delayed = Functions.claim, []
+
+    async def delay_first_claim(functions: Functions, connection: Any, *arguments: Any) -> Found:
+        if not delayed:
+            delayed.append(lambda late_connection: claim(functions, late_connection, *arguments))
+            raise ConnectionResetError
+        return await claim(functions, connection, *arguments)
+
+    monkeypatch.setattr(Functions, "claim", delay_first_claim)
+    with TestClient(protect(database.url(), lambda: Response(status_code=401), sweep_interval=None)) as client:
+        assert client.post("/", headers=KEY).status_code == 401
+        wait_until("the claim to be abandoned", lambda: database.count("oncekey.idempotency_abandoned"))
+    with database.connect() as connection:
+        asyncio.run(delayed[0](adapt(connection)))
+    assert database.record("key") is None
 
 
 @pytest.mark.parametrize("server_kind", ["sqlalchemy+asyncpg", "psycopg"])

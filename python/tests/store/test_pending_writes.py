@@ -1,9 +1,16 @@
 """A response that cannot be recorded at once is recorded later, or is given up with a warning."""
 
+import asyncio
 import os
 import subprocess
 import sys
+from unittest.mock import AsyncMock
 
+import pytest
+
+from oncekey._options import Settings
+from oncekey._store.base import Write
+from oncekey.fastapi._store import LoopStore
 from tests.support.faults import commits_wait, cut_blocked_connections
 from tests.support.harness import APPS, PACKAGE, Database, Route, Server, in_background, problem, unique, wait_until
 from tests.support.processes import run
@@ -55,6 +62,34 @@ def test_record_that_a_shutdown_gives_up_is_logged(database: Database, kind: str
         operation_id = server.post("/at-most-once", "key", "insert order").headers["oncekey-operation-id"]
         server.process.terminate()
         wait_until("the error", lambda: f"operation {operation_id} was not recorded" in server.log())
+
+
+def flush_backlog(writes: list[Write], times: int) -> None:
+    """Queues the writes in a store that has no database and no background work, and flushes its backlog."""
+
+    async def flush() -> None:
+        store = LoopStore(Settings(), None, has_lifespan=False)
+        store.call = lambda op, work, **_: work(None)
+        for write in writes:
+            store.write_later(write)
+        for _ in range(times):
+            await store.flush_backlog()
+
+    asyncio.run(flush())
+
+
+def test_write_is_repeated_until_it_says_that_it_is_done() -> None:
+    """For example, a claim cannot be abandoned while its key is locked. Dropping that write would block the key."""
+    work = AsyncMock(side_effect=[False, True])
+    flush_backlog([Write("operation", work)], times=3)
+    assert work.await_count == 2
+
+
+def test_write_that_a_full_backlog_drops_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+    kept, dropped = AsyncMock(), AsyncMock()
+    flush_backlog([Write("kept", kept, size=2**30), Write("dropped", dropped)], times=1)
+    assert (kept.await_count, dropped.await_count) == (1, 0)
+    assert "operation dropped was not recorded" in caplog.text
 
 
 def test_pending_write_is_made_when_the_process_exits(database: Database) -> None:

@@ -5,10 +5,12 @@ from contextlib import ExitStack
 from datetime import timedelta
 
 import pytest
-from sqlalchemy.ext.asyncio import create_async_engine
+from fastapi import Response
+from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 
-from tests.support.fastapi_routes import post_all, protect
+from tests.support.fastapi_routes import post_all, post_twice, protect
 from tests.support.harness import MODE_PATHS, Database, Server, gunicorn, in_background, unique
+from tests.support.sessions import Shop
 
 PGBOUNCER_POOL_SIZE = 10
 
@@ -37,9 +39,21 @@ def test_claim_database_serves_a_request_that_has_the_last_connection_of_pgbounc
     assert database.entries("key") == entries
 
 
-def test_asyncpg_engine_works_through_pgbouncer(database: Database, caplog: pytest.LogCaptureFixture) -> None:
+@pytest.fixture
+def engine(database: Database) -> AsyncEngine:
     options = {"statement_cache_size": 0, "prepared_statement_cache_size": 0, "prepared_statement_name_func": unique}
-    engine = create_async_engine(database.through_pgbouncer().url("postgresql+asyncpg"), connect_args=options)
+    return create_async_engine(database.through_pgbouncer().url("postgresql+asyncpg"), connect_args=options)
+
+
+def test_asyncpg_engine_works_through_pgbouncer(engine: AsyncEngine, caplog: pytest.LogCaptureFixture) -> None:
     app = protect(engine, unique, store_timeout=timedelta(minutes=1), duplicate_wait=timedelta(minutes=1))
     assert asyncio.run(post_all(app, [unique() for _ in range(20)] * 2)) == {200}
     assert not caplog.records
+
+
+def test_asyncpg_engine_records_an_error_through_pgbouncer(database: Database, engine: AsyncEngine) -> None:
+    """After the handler's rollback, the claim and the record must share a transaction on oncekey's own connection."""
+    shop = Shop(database, is_async=True)
+    shop.idempotency.bind(engine)
+    shop.serve(lambda db: Response(status_code=402))
+    post_twice(shop.app, 402)

@@ -10,6 +10,7 @@ from functools import partial
 import asyncpg
 import pytest
 from fastapi import Depends, FastAPI
+from psycopg_pool import AsyncConnectionPool
 from sqlalchemy import StaticPool, create_engine, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
@@ -174,3 +175,20 @@ def test_records_do_not_queue_behind_claims(database: Database) -> None:
     )
     assert asyncio.run(post_all(app, [unique() for _ in range(30)])) == {200}
     assert max(unrecorded) < 15
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+def test_asynchronous_psycopg_pool_gets_its_connection_back_in_its_own_mode(
+    database: Database, autocommit: bool
+) -> None:
+    """oncekey needs autocommit. If it left the mode changed, the application's writes would commit early, or never."""
+
+    async def post() -> None:
+        pool = AsyncConnectionPool(database.url(), min_size=1, kwargs={"autocommit": autocommit}, open=False)
+        async with pool:
+            assert await post_all(protect(pool, unique), ["key"]) == {200}
+            async with pool.connection() as connection:
+                assert connection.autocommit is autocommit
+
+    asyncio.run(post())
+    assert database.record("key") == "completed"
