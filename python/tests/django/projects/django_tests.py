@@ -5,9 +5,12 @@ The runner creates the database with oncekey's migration. If `DATABASE_URL` is e
 
 from __future__ import annotations
 
+import asyncio
+import json
 import os
 import re
 import sys
+import threading
 import uuid
 from base64 import b64encode
 from collections.abc import Callable
@@ -22,6 +25,7 @@ from unittest import mock
 import django
 from django.conf import settings
 from psycopg.conninfo import conninfo_to_dict
+from psycopg.pq import TransactionStatus
 
 MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
 ONCEKEY = {
@@ -74,9 +78,10 @@ from django.contrib.auth.mixins import LoginRequiredMixin
 from django.contrib.auth.models import Group, User
 from django.core.checks import run_checks
 from django.core.management import call_command
-from django.db import connection, connections, transaction
+from django.db import DatabaseError, connection, connections, transaction
 from django.db.backends.signals import connection_created
-from django.http import HttpResponseRedirect, JsonResponse
+from django.http import HttpResponseRedirect, JsonResponse, StreamingHttpResponse
+from django.template.response import SimpleTemplateResponse
 from django.test import Client, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.test.runner import DiscoverRunner
 from django.test.utils import CaptureQueriesContext
@@ -91,13 +96,15 @@ from ninja.errors import HttpError
 from rest_framework import serializers
 from rest_framework.authentication import BaseAuthentication, TokenAuthentication
 from rest_framework.authtoken.models import Token
-from rest_framework.decorators import api_view
+from rest_framework.decorators import api_view, parser_classes
 from rest_framework.exceptions import AuthenticationFailed, ValidationError
 from rest_framework.generics import ListCreateAPIView
+from rest_framework.parsers import BaseParser
 from rest_framework.views import APIView
 
 import oncekey
 from oncekey.django import IdempotentMixin, authenticated_user, idempotent, visitor
+from oncekey.django._state import RequestState
 
 
 def entries() -> list[str]:
@@ -276,7 +283,8 @@ def is_replay(response: Any) -> bool:
 def stored_records() -> str:
     with connection.cursor() as cursor:
         cursor.execute("SELECT * FROM oncekey.idempotency_keys")
-        return str(cursor.fetchall())
+        # psycopg2 returns binary columns as memoryviews, whose text would hide a stored secret from the tests.
+        return str([bytes(value) if isinstance(value, memoryview) else value for row in cursor for value in row])
 
 
 def failed_checks(**options: Any) -> list[str]:
@@ -485,6 +493,33 @@ class Requests(SignedIn):
         with override_settings(ROOT_URLCONF=(path("", wrapper),)):
             self.check_retry("/", "a", 200, ["order"])
 
+    def test_resumable_view_keeps_its_steps_when_a_decorator_calls_it_again(self) -> None:
+        @idempotent(mode="resumable")
+        def view(request: Any, fails: bool) -> Any:
+            order = oncekey.current_operation().step("save", connection, lambda _: insert("order"))
+            if fails:
+                raise TimeoutError
+            return JsonResponse({"order": order})
+
+        @transaction.non_atomic_requests
+        def wrapper(request: Any) -> Any:
+            with suppress(TimeoutError):
+                view(request, fails=True)
+            return view(request, fails=False)
+
+        with override_settings(ROOT_URLCONF=(path("", wrapper),)):
+            self.check_retry("/", "a", 200, ["order"])
+
+    def test_caught_exception_of_an_inner_view_keeps_oncekeys_own_transaction(self) -> None:
+        @transaction.non_atomic_requests
+        @idempotent(mode="transactional")
+        def view(request: Any) -> Any:
+            insert("order")
+            return batch(request)
+
+        with override_settings(ROOT_URLCONF=(path("", view),)):
+            self.check_retry("/", "a", 200, ["order", "a"])
+
     def test_exception_of_a_later_call_keeps_the_writes_of_an_earlier_one(self) -> None:
         self.check_calls([False, True, False], ["call 0", "call 1", "log", "call 2"])
 
@@ -584,29 +619,6 @@ class Requests(SignedIn):
         assert browser.get("/at-most-once").wsgi_request.user.username == "carol"
         assert browser.post("/sign-up", {"username": "dave"})["Oncekey-Problem"] == "key-missing"
 
-    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
-    def test_guest_who_is_signed_in_by_the_checkout_orders_once(self) -> None:
-        assert failed_checks() == ["oncekey.E004"]
-        with modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"}):
-            guest, unlucky_guest, stranger = Client(), Client(), Client()
-            page = guest.get("/api/cart")
-            assert (page["Cache-Control"], page.cookies["oncekey-visitor"]["httponly"]) == ("private", True)
-            assert "oncekey-visitor" not in guest.get("/api/cart").cookies
-            unlucky_guest.cookies = deepcopy(guest.cookies)  # The same browser, if the response is lost.
-            stranger.get("/api/cart")
-            clients = [guest, guest, unlucky_guest, stranger]
-            responses = [client.post("/api/guest", headers={"Idempotency-Key": "key"}) for client in clients]
-        assert [is_replay(response) for response in responses] == [False, True, True, False]
-        assert entries() == ["order", "order"]
-        assert guest.cookies["oncekey-visitor"].value not in stored_records()
-
-    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None}, SESSION_COOKIE_SAMESITE="Strict")
-    @modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"})
-    def test_guest_keeps_its_scope_behind_a_password_prompt(self) -> None:
-        self.client = Client(headers={"Authorization": "Basic c3RhZ2luZzpzZWNyZXQ="})
-        assert self.client.get("/api/cart").cookies["oncekey-visitor"]["samesite"] == "Lax"
-        assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
-
     def test_servers_copy_of_the_content_type_changes_nothing(self) -> None:
         """nginx's `uwsgi_params`, Zappa, apig-wsgi and Azure Functions also set `HTTP_CONTENT_TYPE`."""
         form = "application/x-www-form-urlencoded"
@@ -645,6 +657,29 @@ class Requests(SignedIn):
         one_field = head % b"note" + b"Content-Transfer-Encoding: base64\r\n\r\n" + b64encode(value)
         assert [post("a", two_fields), post("a", one_field)] == [(200, False), (409, False)]
         assert [post("b", one_field), post("b", one_field)] == [(200, False), (200, True)]
+
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    def test_guest_who_is_signed_in_by_the_checkout_orders_once(self) -> None:
+        assert failed_checks() == ["oncekey.E004"]
+        with modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"}):
+            guest, unlucky_guest, stranger = Client(), Client(), Client()
+            page = guest.get("/api/cart")
+            assert (page["Cache-Control"], page.cookies["oncekey-visitor"]["httponly"]) == ("private", True)
+            assert "oncekey-visitor" not in guest.get("/api/cart").cookies
+            unlucky_guest.cookies = deepcopy(guest.cookies)  # The same browser, if the response is lost.
+            stranger.get("/api/cart")
+            clients = [guest, guest, unlucky_guest, stranger]
+            responses = [client.post("/api/guest", headers={"Idempotency-Key": "key"}) for client in clients]
+        assert [is_replay(response) for response in responses] == [False, True, True, False]
+        assert entries() == ["order", "order"]
+        assert guest.cookies["oncekey-visitor"].value not in stored_records()
+
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None}, SESSION_COOKIE_SAMESITE="Strict")
+    @modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"})
+    def test_guest_keeps_its_scope_behind_a_password_prompt(self) -> None:
+        self.client = Client(headers={"Authorization": "Basic c3RhZ2luZzpzZWNyZXQ="})
+        assert self.client.get("/api/cart").cookies["oncekey-visitor"]["samesite"] == "Lax"
+        assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
     def test_guest_keeps_its_scope_when_the_checkout_issues_a_token_cookie_and_a_session(self) -> None:
@@ -866,6 +901,15 @@ class InTestCase(Requests, TestCase):
         with self.assertRaisesMessage(oncekey.ConfigurationError, "to MIDDLEWARE"), self.assertLogs("django.request"):
             self.post("/at-most-once")
 
+    @modify_settings(MIDDLEWARE={"remove": MIDDLEWARE})
+    def test_optional_key_is_not_ignored_if_the_middleware_is_missing(self) -> None:
+        view = idempotent(mode="at_most_once", require_key=False)(issue_token)
+        refusal = self.assertRaisesMessage(oncekey.ConfigurationError, "to MIDDLEWARE")
+        with override_settings(ROOT_URLCONF=(path("", view),)):
+            assert self.post("/", key=None).status_code == 200
+            with self.assertLogs("django.request"), refusal:
+                self.post("/")
+
     def test_order_that_would_skip_protection_or_access_checks_is_refused(self) -> None:
         for bases in [(APIView, IdempotentMixin), (IdempotentMixin, View)]:
             with self.assertRaisesMessage(oncekey.ConfigurationError, "Orders"):
@@ -921,6 +965,164 @@ class OutsideTestCase(Requests, TransactionTestCase):
                 assert self.post("/api/async", token=self.token).status_code == 401
         assert entries() == ["failed login"] * 2
 
+    def test_hidden_decorator_on_a_listed_path_is_refused_and_frees_the_key(self) -> None:
+        """The middleware has claimed the key with the scope and the options of the settings, instead of the view's."""
+        view = idempotent(mode="at_most_once", store_body=False)(issue_token)
+        refusal = self.assertRaisesMessage(oncekey.ConfigurationError, "EXEMPT_PATHS")
+        urls = (path("api/token", lambda request: view(request)),)
+        with override_settings(ROOT_URLCONF=urls), self.assertLogs("django.request"), refusal:
+            self.post("/api/token")
+        with override_settings(ROOT_URLCONF=(path("api/token", view),)):
+            assert self.post("/api/token").status_code == 200
+
+    def test_at_most_once_view_is_refused_inside_an_atomic_decorator(self) -> None:
+        urls = (path("", transaction.atomic(idempotent(mode="at_most_once")(issue_token))),)
+        with (
+            mock.patch.dict(connection.settings_dict, ATOMIC_REQUESTS=False),
+            override_settings(ROOT_URLCONF=urls),
+            self.assertLogs("django.request"),
+            self.assertRaisesMessage(oncekey.ConfigurationError, "above @transaction.atomic"),
+        ):
+            self.post("/")
+
+    def test_database_without_autocommit_is_refused(self) -> None:
+        """Nothing would commit the claims and the records."""
+        refusal = self.assertRaisesMessage(oncekey.ConfigurationError, "AUTOCOMMIT = True")
+        with mock.patch.dict(connection.settings_dict, AUTOCOMMIT=False), refusal:
+            self.post("/at-most-once")
+
+    def test_success_without_a_key_is_an_error_if_the_view_has_closed_its_connection(self) -> None:
+        """Django leaves such an atomic block without an error, although its writes are lost."""
+
+        @transaction.non_atomic_requests
+        @idempotent(mode="transactional", require_key=False)
+        def view(request: Any) -> Any:
+            insert("order")
+            connection.close()
+            return JsonResponse({})
+
+        self.client.raise_request_exception = False
+        with override_settings(ROOT_URLCONF=(path("", view),)), self.assertLogs("django.request"):
+            assert self.post("/", key=None).status_code == 500
+        assert entries() == []
+
+    def test_success_that_redirects_with_its_own_url_is_not_taken_for_a_login_redirect(self) -> None:
+        def order(request: Any) -> Any:
+            insert("order")
+            return HttpResponseRedirect(f"/thanks?next={request.path}")
+
+        with override_settings(ROOT_URLCONF=(path("api/order", order),)):
+            self.check_retry("/api/order", "a", 302, ["order"])
+
+    def test_json_that_rest_framework_has_consumed_is_still_compared(self) -> None:
+        """Without a key header, the middleware does not keep the body, and here the scope function parses it."""
+
+        class StreamParser(BaseParser):
+            """Consumes the body, which REST Framework's own parser would have Django cache."""
+
+            media_type = "application/json"
+
+            def parse(self, stream: Any, *_: object) -> Any:
+                return json.load(stream)
+
+        protect = idempotent(mode="at_most_once", key_from=["query:key"], scope=lambda request: len(request.data))
+        view = api_view(["POST"])(parser_classes([StreamParser])(protect(issue_token)))
+        with override_settings(ROOT_URLCONF=(path("", view),)):
+            _, retry, other = (self.post("/?key=a", name, key=None, token=self.token) for name in "aab")
+        assert (is_replay(retry), other.get("Oncekey-Problem")) == (True, "key-reused")
+
+    def test_consumed_body_that_cannot_be_rebuilt_is_refused(self) -> None:
+        """If it were compared as empty, a different request would get a replay."""
+        protect = idempotent(mode="at_most_once", key_from=["query:key"], scope=lambda request: len(request.read()))
+        with override_settings(ROOT_URLCONF=(path("", protect(issue_token)),)):
+            for content_type in ("text/plain", "multipart/form-data; boundary=b"):
+                assert self.client.put("/?key=a", b"order", content_type).get("Oncekey-Problem") == "body-too-large"
+
+    def test_chunked_upload_that_breaks_off_leaves_the_key_free(self) -> None:
+        variables = {"wsgi.input": mock.Mock(read=mock.Mock(side_effect=OSError)), "wsgi.input_terminated": True}
+        headers = {"Idempotency-Key": "key", "Transfer-Encoding": "chunked"}
+        response = self.client.generic("POST", "/token/at-most-once", headers=headers, **variables)
+        assert response.get("Oncekey-Problem") == "request-invalid"
+        self.check_retry("/token/at-most-once", "a", 200, [])
+
+    @override_settings(ONCEKEY={**ONCEKEY, "MODE": "atomic_requests", "SWEEP_INTERVAL": None})
+    def test_503_of_an_atomic_request_is_recorded_if_its_writes_cannot_be_checked(self) -> None:
+        """Only a view that is known to have written nothing may run again."""
+
+        def break_transaction(_: object) -> None:
+            with suppress(DatabaseError), connection.cursor() as cursor:
+                cursor.execute("SELECT 1 / 0")
+
+        def order(request: Any, fault: str) -> Any:
+            insert(fault)
+            response = SimpleTemplateResponse(mock.Mock(render=lambda *_: "busy"), status=503)
+            if fault == "rendering":
+                response.add_post_render_callback(break_transaction)
+            return response
+
+        with override_settings(ROOT_URLCONF=(path("api/<fault>", order),)), self.assertLogs():
+            assert [is_replay(self.post("/api/rendering", key="other")) for _ in range(2)] == [False, True]
+            with mock.patch("oncekey.django._driver.DjangoConnection.has_writes", side_effect=DatabaseError):
+                self.check_retry("/api/check", "a", 503, ["rendering", "check"])
+
+    @mock.patch("oncekey._messages.STREAM_GRACE_SECONDS", 0)
+    def test_unsent_stream_that_does_not_finish_is_unknown(self) -> None:
+        def fail() -> Any:
+            raise LookupError
+            yield
+
+        async def swallow_cancellation() -> Any:
+            with suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            yield b"half"
+
+        streams = {"failed": fail, "cancelled": swallow_cancellation}
+        view = idempotent(mode="at_most_once")(lambda request, name: StreamingHttpResponse(streams[name]()))
+        with override_settings(ROOT_URLCONF=(path("<name>", view),)), self.assertLogs():
+            for name in streams:
+                self.post(f"/{name}", key=name).close()  # A WSGI server does this when its client has disconnected.
+                assert self.post(f"/{name}", key=name).get("Oncekey-Problem") == "outcome-unknown", name
+
+    @mock.patch("oncekey._messages.STREAM_GRACE_SECONDS", 0)
+    async def test_stream_that_ignores_its_cancellation_under_asgi_is_stopped_and_unknown(self) -> None:
+        async def pieces() -> Any:
+            sending.cancel()  # Django's ASGI handler does this when the client disconnects.
+            with suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            yield b"half"
+            await sync_to_async(insert)("too late")
+
+        view = idempotent(mode="at_most_once", scope=lambda _: "alice")(lambda _: StreamingHttpResponse(pieces()))
+        post = partial(self.async_client.post, "/", headers={"Idempotency-Key": "key"})
+        with override_settings(ROOT_URLCONF=(path("", view),)), self.assertLogs():
+            sending = asyncio.ensure_future(anext((await post()).streaming_content))
+            await asyncio.wait([sending])
+            retry = await post()
+        assert (retry.get("Oncekey-Problem"), await sync_to_async(entries)()) == ("outcome-unknown", [])
+
+    async def test_view_does_not_run_if_its_client_leaves_before_the_claim(self) -> None:
+        """The disconnect cancels the middleware, but not the view's thread. Nothing would record the outcome."""
+        loop, is_noted, note_disconnect = asyncio.get_running_loop(), threading.Event(), RequestState.note_disconnect
+
+        def scope(request: Any) -> str:
+            loop.call_soon_threadsafe(posting.cancel)  # Django's ASGI handler does this when the client disconnects.
+            assert is_noted.wait(60)
+            return "alice"
+
+        def note_and_signal(state: RequestState) -> bool:
+            cancels_view = note_disconnect(state)
+            is_noted.set()
+            return cancels_view
+
+        view = idempotent(mode="at_most_once", scope=scope)(lambda request: JsonResponse({"id": insert("order")}))
+        with (
+            override_settings(ROOT_URLCONF=(path("", view),)),
+            mock.patch.object(RequestState, "note_disconnect", note_and_signal),
+        ):
+            posting = asyncio.create_task(self.async_client.post("/", headers={"Idempotency-Key": "key"}))
+            await asyncio.wait([posting])
+        assert (posting.cancelled(), await sync_to_async(entries)()) == (True, [])
+
     def test_migrate_keeps_the_records_outside_tests(self) -> None:
         self.post("/at-most-once")
         with override_settings(ALLOWED_HOSTS=["*"]):
@@ -947,7 +1149,7 @@ class OutsideTestCase(Requests, TransactionTestCase):
 
         def bill(_: object, fails: bool) -> int:
             insert("invoice")
-            transaction.on_commit(lambda: calls.append(connection.connection.info.transaction_status.name))
+            transaction.on_commit(lambda: calls.append(connection.connection.info.transaction_status))
             if fails:
                 raise LookupError("no such order")
             return len(calls) + 10
@@ -955,7 +1157,7 @@ class OutsideTestCase(Requests, TransactionTestCase):
         with self.assertRaisesMessage(LookupError, "no such order"):
             oncekey.once(connection, bill, True, scope="billing", key="a")
         results = [oncekey.once(connection, bill, False, scope="billing", key="a") for _ in range(2)]
-        assert (entries(), calls, results) == (["invoice"], ["IDLE"], [10, 10])
+        assert (entries(), calls, results) == (["invoice"], [TransactionStatus.IDLE], [10, 10])
 
 
 class OnSqlite(SignedIn, TestCase):
