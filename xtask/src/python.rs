@@ -114,6 +114,16 @@ pub(crate) fn test_other_versions() -> Result {
     if failed.is_empty() { Ok(()) } else { Err(failed.join("\n").into()) }
 }
 
+/// Runs the tests of Django on psycopg2, which Django uses only if it cannot import psycopg 3.
+pub(crate) fn test_django_on_psycopg2() -> Result {
+    // A test's parameter names Django by its server. The three files have tests of Django whose names show neither.
+    const TESTS: &str = "django or gunicorn or uvicorn or test_pending_writes or test_pgbouncer or test_streams";
+    let environment = tools::install_python_variant("psycopg2", &["psycopg2-binary"])?;
+    let startup_module = environment.join("lib/python3.12/site-packages/sitecustomize.py");
+    fs::copy(directory().join("tests/support/hide_psycopg.py"), startup_module)?;
+    run(pytest(&environment.join("bin"))?.args(["-k", TESTS]).env("ONCEKEYTEST_DJANGO_DRIVER", "psycopg2"))
+}
+
 /// Runs pytest with the newest releases of the frameworks. No tier includes it, because it can fail without a commit.
 pub(crate) fn test_latest_releases() -> Result {
     let programs = tools::install_python_variant("latest", &FRAMEWORKS)?.join("bin");

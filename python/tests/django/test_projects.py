@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.harness import PACKAGE, Database
+from tests.support.harness import DJANGO_DRIVER, PACKAGE, Database
+from tests.support.processes import run
 
 PROJECTS = Path(__file__).parent / "projects"
 
@@ -42,6 +43,18 @@ def run_python(*arguments: str) -> str:
 )
 def test_project_with_the_admin_passes(command: str) -> None:
     assert "Ran 0 tests" not in run_python(*command.split())
+
+
+def test_django_uses_the_expected_driver(database: Database) -> None:
+    """Otherwise the run on psycopg2 could silently repeat the run on psycopg 3."""
+    script = """
+import sys, django_app
+from django.db import connection
+
+connection.ensure_connection()
+print(type(connection.connection).__module__.partition(".")[0], file=sys.stderr)
+"""
+    assert run(script, database).splitlines()[-1] == DJANGO_DRIVER
 
 
 def test_project_without_the_admin_never_loads_it() -> None:

@@ -29,6 +29,8 @@ PACKAGE = Path(oncekey.__file__).parent.parent
 ROOT = PACKAGE.parent
 TIMEOUT = 60
 IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
+# The driver that Django is expected to use. `hide_psycopg.py` is what makes it choose psycopg2.
+DJANGO_DRIVER = os.environ.get("ONCEKEYTEST_DJANGO_DRIVER", "psycopg")
 
 FASTAPI_DRIVERS = [
     "sqlalchemy+asyncpg",
@@ -41,7 +43,9 @@ FASTAPI_DRIVERS = [
 DJANGO_SERVERS = ["gunicorn", "uvicorn"]
 MODE_PATHS = ["/at-most-once", "/transactional"]
 
-needs_pool = pytest.mark.skipif(django.VERSION < (5, 1), reason="Django has no pool yet")
+needs_pool = pytest.mark.skipif(
+    django.VERSION < (5, 1) or DJANGO_DRIVER == "psycopg2", reason="Django's pool needs Django 5.1 and psycopg 3"
+)
 
 _threads = ThreadPoolExecutor(200)
 

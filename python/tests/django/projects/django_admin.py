@@ -157,8 +157,8 @@ class Page(TestCase):
         }
         self.assertContains(self.client.post(f"{self.url}completed/", form, follow=True), "Retries get your response")
         claim = "oncekey.claim('7', 'secret-key', sha256(''), namespace => 'shop')"
-        replay = sql(f"SELECT status, headers ->> 'location', body FROM {claim}")
-        assert (replay, audit_log()) == ([(201, "https://shop.test/7", b"a\nb")], [("ada", "completed")])
+        replay = sql(f"SELECT status, headers ->> 'location', convert_from(body, 'UTF8') FROM {claim}")
+        assert (replay, audit_log()) == ([(201, "https://shop.test/7", "a\nb")], [("ada", "completed")])
 
     def error_links(self, path: str) -> list[str]:
         page = self.client.get(LIST, {"q": path, "status": "5xx"}).content.decode()
