@@ -6,19 +6,19 @@ logger = logging.getLogger("oncekey")
 
 
 class OncekeyError(Exception):
-    """The base class of all errors that oncekey raises."""
+    """The base class of oncekey's own exceptions."""
 
 
 class ConfigurationError(OncekeyError):
     """The options, the database or the schema are unusable. The handler or function did not run.
 
-    If your own code called the handler or function, as when one protected view calls another, the calling code has
-    already run up to that call.
+    If your own code called the handler or function, for example when one protected view calls another, the calling code
+    has already run up to that call.
     """
 
 
 class TransactionError(OncekeyError):
-    """A transactional route, `once` or a step misused its transaction. oncekey committed none of it."""
+    """A transactional route, `once` or a step misused its transaction, so oncekey committed none of its writes."""
 
 
 class InProgressError(OncekeyError):

@@ -117,7 +117,7 @@ class AsyncpgConnection(Connection):
         if isinstance(error, asyncpg.NoActiveSQLTransactionError):
             error.add_note(
                 "oncekey has already ended this transaction. If a dependency yields inside `transaction()`, pass that "
-                "one to `transactional`."
+                "dependency to `transactional`."
             )
 
 

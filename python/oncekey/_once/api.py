@@ -44,11 +44,11 @@ class OnceOptions(TypedDict, total=False):
     """The `oncekey.Options` that apply to `once` and `aonce`."""
 
     enabled: bool
-    """With False, no key is recorded, so the function runs every time."""
+    """If False, no key is recorded, so the function runs every time. The default is True."""
     ttl: timedelta
     """How long the key and the result are kept. After that, the function runs again. The default is 48 hours."""
     duplicate_wait: timedelta
-    """How long to wait for a call that holds the key, before `InProgressError`. The default is 10 seconds."""
+    """How long to wait for another call with the key, before raising `InProgressError`. The default is 10 seconds."""
     idle_timeout: timedelta
     """How long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
     fingerprint_ignore: Sequence[str]
@@ -64,12 +64,14 @@ class OnceOptions(TypedDict, total=False):
     schema: str
     """The PostgreSQL schema of oncekey's objects. The default is `oncekey`."""
     max_waiters_per_key: int
-    """The most calls that may wait for one key in a process. The default is 64."""
+    """The maximum number of calls that may wait for one key, per process. The default is 64."""
     max_waiters_total: int
-    """The most duplicates that may wait in a process. The default is 256."""
+    """The maximum number of waiting duplicates across all keys, per process. The default is 256."""
     sweep_interval: timedelta | None
-    """How often a finished call also deletes expired records. The default is 30 seconds. None means never.
-    A call inside another transaction or a protected route never sweeps."""
+    """How often a call also deletes expired records after it finishes. The default is 30 seconds. None means never.
+
+    A call inside another transaction or a protected route never deletes them.
+    """
 
 
 def once(
@@ -83,7 +85,7 @@ def once(
     join: bool = False,
     **options: Unpack[OnceOptions],
 ) -> T:
-    """Calls `function(db, *args)` in a transaction and returns its result, unless the key already has a result.
+    """Calls `function(db, *args)` in a transaction and saves its result. A duplicate call returns the saved result.
 
     ```python
     def save_invoice(db: Connection, order_id: int, cents: int) -> int: ...
@@ -92,36 +94,43 @@ def once(
     invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7, ttl=timedelta(days=36000))
     ```
 
-    `database` is an engine, a sessionmaker or a pool, from which the function gets `db`. It can also be `db` itself:
-    a session or a connection of SQLAlchemy or psycopg 3, or `django.db.connection`. Only the writes on `db` are
-    covered. They commit together with the key and the result, so the function must not commit, except through
-    `oncekey.sqlalchemy.commit_or_flush`. An exception rolls them back and frees the key. Something must then call
-    `once` again, such as a queue that redelivers its message after an error or a crash.
+    `database` is an engine, a sessionmaker or a pool, from which oncekey gets the `db` that it passes to the function.
+    It can also be `db` itself: a SQLAlchemy session or connection, a psycopg 3 connection, or `django.db.connection`.
 
-    `scope` is the kind of work. Add the tenant or account if two can have the same key, as in `(tenant, "billing")`.
-    `key` is an ID, or any text or bytes that are not empty. Only the scope and the key identify the call, so a
-    different function with the same pair counts as a duplicate. A key is kept for `ttl`, which must outlast the last
-    redelivery. A key that names an order or a payment can come up again at any time, so give it the maximum `ttl`, as
-    above. Inside a resumable route, a key is kept for at least that route's `retry_window`.
+    Only the writes on `db` are protected. They commit together with the key and the result, so the function must not
+    commit, although it can call `oncekey.sqlalchemy.commit_or_flush`. An exception rolls back the writes and frees the
+    key. oncekey does not retry the function, so your code must call `once` again, for example when a queue redelivers
+    the message after an error or a crash.
 
-    A duplicate must have the same `args`. They can contain bytes, JSON types, UUIDs, decimals, dates, dataclasses and
-    Pydantic models. To compare another value of those types instead of `args`, pass it as `payload`. To compare
-    nothing, pass `payload=None` in every call. Values that the function carries with it are never compared, such as
-    those that a lambda captures, the arguments of a `partial`, or a method's `self`.
+    `scope` names the kind of work. If two tenants or accounts can have the same key, include the tenant or account, as
+    in `(tenant, "billing")`. `key` is an ID, or any non-empty text or bytes. Only the scope and the key identify the
+    call, so calling a different function with the same scope and key counts as a duplicate.
 
-    The result can contain JSON values, tuples, UUIDs, decimals, dates and times, so return a row's ID instead of
-    the row. Every call gets an equal copy of it.
+    oncekey forgets a key after `ttl`, so set `ttl` longer than your queue can keep redelivering a message. The ID of an
+    order or a payment can arrive again at any time, so give such a key the maximum `ttl` of 36,000 days. Inside a
+    resumable route, a key is kept for at least that route's `retry_window`.
 
-    With `join=True`, the function runs in a transaction that is already open, and commits only when that transaction
-    does. In Django, the `ONCEKEY` setting supplies the defaults of the options. With django-tenants, each tenant has
-    its own keys. If you select a tenant's schema in any other way, put the tenant in `scope`.
+    By default, `once` compares `args` with those of the first call. They can contain bytes, JSON types, UUIDs,
+    decimals, dates, dataclasses and Pydantic models. If an argument can change between deliveries, pass only the stable
+    values as `payload`, which accepts the same types and is compared instead. To compare nothing, pass `payload=None`
+    in every call. Values that are bound to the function are never compared, such as the variables that a lambda
+    captures, the arguments of a `partial`, or a method's `self`.
+
+    The result can contain only JSON values, tuples, UUIDs, decimals, dates and times, so return a row's ID instead of
+    the row. The first call and its duplicates get equal copies of the result.
+
+    With `join=True`, the function runs in the transaction that is already open on `database`, and its writes commit
+    only when that transaction does.
+
+    In Django, the `ONCEKEY` setting supplies the defaults of the options. With django-tenants, each tenant has its own
+    keys. If you select a tenant's schema in any other way, put the tenant in `scope`.
 
     Raises:
 
     - `KeyReusedError` if the key was used with other arguments, or with another `payload`.
     - `InProgressError` if another call still holds the key after `duplicate_wait`.
-    - `TransactionError` if a transaction is already open, if the function ends its own, or if a SQLAlchemy session
-      writes on a second connection.
+    - `TransactionError` if a transaction is already open and `join` is False, if the function commits or rolls back
+      oncekey's transaction, or if a SQLAlchemy session writes on a second connection.
     - `TypeError` if an argument cannot be compared, if the function is asynchronous or a generator, or if its result
       cannot be stored.
     - `ValueError` for an empty scope or key, or a result that is too large.
@@ -142,9 +151,10 @@ async def aonce(
     join: bool = False,
     **options: Unpack[OnceOptions],
 ) -> T:
-    """Like `once`, for an `async def` function and an asynchronous database of SQLAlchemy, asyncpg or psycopg 3.
+    """Like `once`, for an `async def` function and asynchronous SQLAlchemy, asyncpg or psycopg 3.
 
-    A cancellation rolls back, unless it comes during the commit. Calling `aonce` again is safe in both cases.
+    Cancelling the call rolls back its writes, unless the commit has already started. Calling `aonce` again is safe in
+    both cases.
     """
     call = _OnceCall("aonce", adapt(database), scope, key, _compared(args, payload), join, options)
     return cast(T, await call.run(function, *args))
@@ -194,9 +204,10 @@ class _OnceCall(TransactionalCall):
         self._is_joined = connection.in_transaction()
         if self._is_joined and not self._join:
             raise TransactionError(
-                f"`{self._name}` commits its own transaction, but one is already open. Commit that first, or pass "
-                "an engine, a sessionmaker or a pool. To commit only with the open transaction, pass join=True. "
-                "In SQLAlchemy, reading an attribute such as `user.id` after a commit opens the next transaction."
+                f"`{self._name}` commits its own transaction, but one is already open. Commit the open transaction "
+                "first, or pass an engine, a sessionmaker or a pool. To run inside the open transaction and commit "
+                "with it, pass join=True. In SQLAlchemy, reading an attribute such as `user.id` after a commit opens "
+                "the next transaction."
             )
         await connection.begin(nested=True)
 

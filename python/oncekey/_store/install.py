@@ -13,15 +13,17 @@ _REFUSALS = ("55000", "42501", "55P03")
 def install_schema(database: object, *, schema: str = "oncekey") -> None:
     """Creates or upgrades oncekey's tables and functions. Several processes can call it at once.
 
-    Call it in every deployment, and not from a migration, which runs only once. If an upgrade cannot lock oncekey's
-    tables in about 40 seconds, it changes nothing, and raises `ConfigurationError`.
+    Call this function in every deployment. A migration runs only once, so a call from there would miss later upgrades.
+    If an upgrade cannot lock oncekey's tables in about 40 seconds, it changes nothing, and raises `ConfigurationError`.
 
-    `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. If it has a transaction
-    open, the schema commits with that. Raises `ConfigurationError` if it is not PostgreSQL, if the schema no longer
-    supports this release, if the role lacks a privilege, or if another role that is no superuser controls the schema.
+    `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. If it has an open transaction,
+    the schema changes commit with that transaction.
 
-    It leaves no connection in an engine's pool, so a server can fork afterwards. It never closes a pool, a session or
-    a connection that you pass.
+    Raises `ConfigurationError` if the database is not PostgreSQL, if the installed schema is too new for this release,
+    if your role lacks a privilege, or if the schema is controlled by another role that is not a superuser.
+
+    The function leaves no connection in an engine's pool, so a server can fork afterwards. It never closes a pool, a
+    session or a connection that you pass.
     """
     call_sync(ainstall_schema, database, schema=schema)
 

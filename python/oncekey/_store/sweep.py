@@ -22,7 +22,7 @@ _FEW_RECORDS = 10
 _REPORT_BATCH_SIZE = 1000
 
 _UNKNOWN_OUTCOME = (
-    "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone resolves it with "
+    "operation %s on %s has an unknown outcome (%s), so its retries may be rejected until someone resolves it with "
     "oncekey.resolve or in Django's admin; see oncekey's documentation, docs/operations/unknown-outcomes.md#in-python"
 )
 

@@ -31,7 +31,7 @@ class UnknownOperation:
     """An operation that may or may not have taken effect, as `list_unknown` found it."""
 
     id: UUID
-    """What `current_operation().id` was in the handler. An earlier use of the same key had this ID too."""
+    """The handler's `current_operation().id`. Any earlier operation with the same scope and key had this ID too."""
 
     scope: str
     """The caller. A scope of several parts is a JSON array, such as `["acme","7"]`."""
@@ -52,22 +52,22 @@ class UnknownOperation:
     """How many attempts have begun."""
 
     cause: str
-    """The stored reason, for programs: `recorded 500`, or one of the causes that the gateway's records have too."""
+    """The machine-readable reason, such as `owner lost` after a crash, or `recorded 500` for a recorded error."""
 
     status: int | None
     """The recorded 5xx that retries get, or None if there is no response."""
 
     expires_at: datetime
-    """When the record expires, in UTC. After that it cannot be resolved, and its key executes again."""
+    """When the record expires, in UTC. After that, it cannot be resolved, and a retry runs the handler again."""
 
     is_committed: bool
-    """Whether the 5xx was committed in the application's own transaction. It then cannot become `failed`."""
+    """Whether the 5xx was committed in the application's own transaction. If so, you cannot resolve it as `failed`."""
 
     claim_no: int = field(repr=False)
-    """Identifies the latest attempt, so that `resolve` notices a later one."""
+    """Identifies the latest attempt. `resolve` uses it to detect an attempt that started after the listing."""
 
     recorded_at: datetime | None = field(repr=False)
-    """Identifies the recorded 5xx, so that `resolve` notices another response."""
+    """When the 5xx was recorded. `resolve` uses it to detect a response that was recorded after the listing."""
 
     namespace: str = field(repr=False)
     schema: str = field(repr=False)
@@ -78,8 +78,8 @@ def list_unknown(
 ) -> list[UnknownOperation]:
     """Returns all operations whose outcome is unknown, oldest first. A gateway's records are not included.
 
-    `include_errors` adds those with a recorded 5xx, whose handler may have had an effect before it failed. Finding
-    them reads every record, so do not do it in a request or every few seconds.
+    `include_errors=True` adds operations with a recorded 5xx, whose handler may have had an effect before it failed.
+    This scans every record, so do not use it in a request or every few seconds.
 
     `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. `namespace` and `schema` are
     the application's options. With Django's connection, the `ONCEKEY` setting supplies their defaults.
@@ -120,22 +120,26 @@ def resolve(
     ```
 
     After `completed`, retries get the response that `status`, `headers` and `body` describe. `body` is bytes, text, a
-    JSON value, or None for an empty one. Unless `headers` has a `Content-Type`, it follows from that type.
-    After `failed`, the next retry executes, so a mistake causes a duplicate. If you have refunded its payment,
-    use `completed` with a 4xx, because a retry could reuse the refunded payment and place an unpaid order.
+    JSON value, or None for an empty body. Unless `headers` has a `Content-Type`, oncekey infers it from `body`.
 
-    A resumable operation starts afresh after `failed`, with new steps and derived keys. So first undo its steps and
-    its calls to providers, or the retry repeats them. Undo them only once `retry_window` has passed, or a retry skips
-    the undone steps and pays. To act sooner, use `completed` with a 4xx, and undo them if that returns True.
+    After `failed`, the next retry runs the handler again, which repeats the operation if it did take effect. If you
+    have refunded the operation's payment, use `completed` with a 4xx instead. Otherwise a retry could reuse the
+    refunded payment and place an unpaid order.
 
-    It returns False if the operation has received another outcome or attempt since it was listed, or has expired.
+    On a resumable route, a retry after `failed` starts a new operation, which repeats every step and gets new derived
+    keys. Undo the earlier steps and payments before you choose `failed`, but only after `retry_window` has passed.
+    Until then, a retry could skip a step that you have undone, such as a debit, and still do the remaining work. To act
+    sooner, resolve the operation as `completed` with a 4xx, and undo its work only if that call returns True.
 
-    `reason` and `operator` go into the audit log. The default operator is the user of this process. `namespace` and
-    `schema` default to those of the listing. If `database` has a transaction open, the resolution commits with that.
+    Returns False if the operation has expired, received another outcome or started another attempt since it was listed.
 
-    Raises `ValueError` for an invalid argument, which includes `failed` if `operation.is_committed`. Raises `TypeError`
-    for a body that is not JSON, and otherwise the errors of `list_unknown`. After a database error, repeating the
-    call is safe.
+    `reason` and `operator` go into the audit log. `operator` defaults to the operating system user of this process.
+    `namespace` and `schema` default to the values that `list_unknown` used. If `database` has an open transaction, the
+    resolution commits with that transaction.
+
+    Raises `ValueError` for an invalid argument, including the outcome `failed` when `operation.is_committed` is True.
+    Raises `TypeError` if the body cannot be serialized as JSON. The other errors are the same as for `list_unknown`.
+    After a database error, repeating the call is safe.
     """
     return call_sync(
         aresolve,
@@ -174,7 +178,9 @@ async def aresolve(
     if outcome == "completed" and status is None:
         raise ValueError("a completed operation needs the response that retries get; pass status, such as status=201")
     if outcome == "failed" and (status, body, headers) != (None, None, None):
-        raise ValueError("a failed operation has no response, because a retry executes; omit status, body and headers")
+        raise ValueError(
+            "a failed operation has no response, because a retry runs the handler again; omit status, body and headers"
+        )
     response = (status, *_encode_response(headers or {}, body))
     author = (reason, _process_user() if operator is None else operator)
     recorded_at = None if operation.recorded_at is None else operation.recorded_at.isoformat()

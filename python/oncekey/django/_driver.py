@@ -249,8 +249,8 @@ class DjangoConnection(Connection):
             error.add_note(SAVEPOINT_ADVICE)
         if sqlstate(error) == _INVALID_TERMINATION:
             error.add_note(
-                "check_constraints() and SET CONSTRAINTS ALL IMMEDIATE cause this too. Name your own constraints "
-                "instead of ALL, or make the view at-most-once."
+                "check_constraints() and SET CONSTRAINTS ALL IMMEDIATE also cause this error. Name your own "
+                "constraints instead of ALL, or make the view at-most-once."
             )
 
     def is_transient(self, error: BaseException) -> bool:

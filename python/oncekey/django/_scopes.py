@@ -24,9 +24,9 @@ from oncekey.django._visitors import visitor_id
 def authenticated_user(request: Any) -> Scope | None:
     """Returns the ID of the signed-in user, or None. With django-tenants, it returns `(schema, ID)`.
 
-    For a REST Framework view that `ONCEKEY["PATHS"]` protects, it runs the view's authentication classes, so a revoked
-    token gets no replay. If those classes refuse the request, the client gets the view's usual error. If they accept
-    it, they run a second time in the view.
+    For a REST Framework view that `ONCEKEY["PATHS"]` protects, this function runs the view's authentication classes, so
+    a revoked token gets no replay. If those classes reject the request, the client gets the view's usual error. If they
+    accept it, they run a second time in the view.
     """
     user = _rest_framework_user(request) if _is_before_rest_framework(request) else getattr(request, "user", None)
     if user is None or not user.is_authenticated:
@@ -41,7 +41,7 @@ def authenticated_user(request: Any) -> Scope | None:
 
 
 def visitor(request: Any) -> Scope | None:
-    """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
+    """Returns the browser's ID, as the scope for views that also serve guests. It requires `VisitorMiddleware`.
 
     Unlike the user's ID or the session key, this ID stays the same if the view calls Django's `login` or `logout`, so a
     retry still finds its operation. Users who share a browser therefore share a scope.

@@ -35,7 +35,7 @@ class VisitorMiddleware(MiddlewareMixin):
     """Gives each browser the cookie `oncekey-visitor`, which the scope `visitor` reads.
 
     The cookie lasts for a year, and has the domain, the path and the flags of the session cookie, but is never
-    `SameSite=Strict`. A response that sets it is private, so a CDN does not cache a browser's first page.
+    `SameSite=Strict`. A response that sets the cookie gets `Cache-Control: private`, so a CDN does not cache it.
     """
 
     def process_request(self, request: Any) -> None:

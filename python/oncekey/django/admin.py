@@ -66,11 +66,11 @@ class _FailedForm(forms.Form):
 
 
 class _CompletedForm(_FailedForm):
-    status = forms.IntegerField(min_value=200, max_value=599, help_text="Such as 201.")
+    status = forms.IntegerField(min_value=200, max_value=599, help_text="The HTTP status, such as 201.")
     headers = forms.CharField(
         required=False,
         initial="Content-Type: application/json",
-        help_text="One on each line.",
+        help_text="One header per line.",
         widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 2}),
     )
     body = forms.CharField(required=False, widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 6}))

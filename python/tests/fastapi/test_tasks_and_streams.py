@@ -55,7 +55,7 @@ def test_tasks_that_delay_the_record_are_reported_at_startup(
 
 def test_slow_task_of_a_response_is_reported(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
     def create() -> JSONResponse:
-        task = BackgroundTask(wait_until, "the warning", lambda: "/slow goes on working after its" in caplog.text)
+        task = BackgroundTask(wait_until, "the warning", lambda: "/slow keeps working after its" in caplog.text)
         return JSONResponse({}, 202, background=task)
 
     app = protect(engine, create)

@@ -311,7 +311,7 @@ def test_other_arguments_are_a_reused_key(engine: Engine, key: str, first: Any, 
 def test_advice_for_an_added_argument_replays_an_existing_key(engine: Engine, key: str) -> None:
     call = partial(oncekey.once, engine, refund, scope="tools", key=key)
     first = call(7, 1200)
-    with pytest.raises(oncekey.KeyReusedError, match="pass the old ones as a list"):
+    with pytest.raises(oncekey.KeyReusedError, match="pass the original arguments as a list"):
         call(7, 1200, "EUR", payload=None)
     assert call(7, 1200, "EUR", payload=[7, 1200]) == first
 

@@ -505,7 +505,7 @@ def test_leftover_task_cannot_commit_half_an_operation(shop: Shop, cause: str) -
         async with httpx.AsyncClient(transport=httpx.ASGITransport(shop.app)) as client:
             assert (await client.post("http://shop/", headers=KEY)).status_code == 504
         may_debit.set()
-        with pytest.raises(TransactionError, match="will not save the rest alone"):
+        with pytest.raises(TransactionError, match="would save only part of the operation"):
             await tasks[0]
 
     shop.app.router.route_class = ImpatientRoute if cause == "route class" else APIRoute
@@ -534,7 +534,7 @@ def test_handler_that_outlives_its_request_cannot_commit(shop: Shop, monkeypatch
             request.cancel()
             await asyncio.wait([request])
         may_commit.set()
-        assert "will not save the rest alone" in str(await asyncio.wrap_future(error))
+        assert "would save only part of the operation" in str(await asyncio.wrap_future(error))
 
     # Since anyio 4.17, a cancelled request would otherwise wait for the thread.
     monkeypatch.setattr(anyio.to_thread, "run_sync", partial(anyio.to_thread.run_sync, abandon_on_cancel=True))

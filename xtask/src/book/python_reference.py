@@ -16,8 +16,11 @@ HEADER = """\
 
 # Python API
 
-Everything that the Python package exports. To get started, read the guide for [FastAPI](../python/fastapi.md) or
-[Django](../python/django.md) instead."""
+This page describes everything that the Python package exports. To get started, read the guide for
+[FastAPI](../python/fastapi.md) or [Django](../python/django.md) instead.
+
+[How it works](../how-it-works.md#terms) defines terms such as *scope*, *claim* and *replay*, and explains the modes.
+Names such as `in-progress` and `key-reused` are [error responses](problems.md) that a client can get."""
 
 
 def docstring(item: griffe.Object) -> str:
