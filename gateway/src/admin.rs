@@ -115,7 +115,7 @@ pub fn router(options: AdminOptions) -> Router {
 /// they respond while the API is busy.
 async fn limit_calls(permits: State<Arc<Semaphore>>, request: Request, next: Next) -> Result<Response, ApiError> {
     let detail = if request.method().is_safe() {
-        "The store did not answer within a minute, and nothing was changed. The `oncekey` command has a longer limit."
+        "The store did not answer within a minute, and nothing was changed. The `oncekey` CLI has a longer timeout."
     } else {
         "The call timed out. A change may have been applied; check the records before retrying."
     };

@@ -90,7 +90,7 @@ pub fn unreachable_source(sources: &[&str]) -> Option<String> {
     sources.iter().enumerate().find_map(|(index, later)| {
         let earlier = sources[..index].iter().find(|earlier| hides(earlier, later))?;
         Some(format!(
-            "`{later}` is never reached, because sources are alternatives and `{earlier}` always decides first; \
+            "`{later}` is never reached, because sources are alternatives and `{earlier}` always takes precedence; \
              remove one of them, and set `scope_by_path = true` to separate each caller's keys by path"
         ))
     })

@@ -20,11 +20,14 @@ use crate::reply::{FrameworkResponse, Reply};
 use crate::request::Request;
 use crate::scope::{self, Scope};
 
-/// A request that takes effect once for each `Idempotency-Key`. It wraps the extractor of the body, such as `Json<T>`,
-/// so it must be the handler's last argument. A handler without a body takes a plain `Idempotent`.
+/// An extractor for a request that must take effect once for each `Idempotency-Key`.
 ///
-/// Extracting it does not touch the database. So the other extractors, such as your authentication, run before every
-/// replay, and a rejection of `T` is not recorded. It dereferences to `T`, and [`run`](Self::run) does the work.
+/// It wraps the body's extractor, such as `Json<T>`, so it must be the handler's last argument. If the request has no
+/// body, use `Idempotent` without a type parameter. It dereferences to `T`.
+///
+/// Extraction does not access the database: oncekey looks up the key only when you call [`run`](Self::run) or
+/// [`run_then`](Self::run_then). Your other extractors, such as authentication, therefore run before every replay. If
+/// `T` rejects the request, that rejection is not recorded.
 ///
 /// The body is read into memory, up to axum's `DefaultBodyLimit`.
 #[must_use = "the request is protected only inside `run` or `run_then`"]
@@ -34,14 +37,18 @@ pub struct Idempotent<T = Bytes> {
 }
 
 impl<T> Idempotent<T> {
-    /// Calls `handler` in a transaction that also records its response, unless `scope` has already used the request's
-    /// key. Then it returns the recorded response, or a problem such as 409 `key-reused`.
+    /// Calls `handler` in a transaction, and records the handler's response in the same transaction.
     ///
-    /// Write the closure as `async |tx, payload| { … }`, and name its error type. It runs in the caller's task, at most
-    /// once for each call. [The crate's documentation](crate#what-commits) says which results commit.
+    /// `scope` is the [owner of the key](crate::Scope), usually the authenticated user. If that scope has already used
+    /// the request's key, `handler` does not run. The result is then the recorded response, or an error response such
+    /// as 409 `key-reused`.
     ///
-    /// Nothing commits before the closure has returned, even if it commits a nested transaction. So a job that it
-    /// spawns may not find its rows:
+    /// Write the closure as `async |tx, payload| { … }`, and specify its error type, for example with
+    /// `Ok::<_, AppError>(…)`. The closure runs in the caller's task, at most once for each call.
+    /// [The crate's documentation](crate#what-commits) says which results commit.
+    ///
+    /// Nothing commits before the closure has returned, even if the closure commits a nested transaction. If the
+    /// closure starts a background job, that job may run before the new rows are visible:
     ///
     /// ```text
     /// request.run(&once, user.id, async |tx, order| {
@@ -55,8 +62,8 @@ impl<T> Idempotent<T> {
     ///
     /// # Cancel safety
     ///
-    /// axum drops a handler if its client disconnects. That rolls back and frees the key, unless the commit has
-    /// already been sent. A retry is safe either way.
+    /// axum drops a handler's future if the client disconnects. That rolls back the transaction and frees the key,
+    /// unless `COMMIT` has already been sent. A retry is safe either way.
     pub async fn run<D: Database, R: IntoResponse, E: IntoResponse>(
         self,
         once: &Once<D>,
@@ -70,8 +77,10 @@ impl<T> Idempotent<T> {
         result.unwrap_or_else(|response| response.map(Body::from))
     }
 
-    /// Commits `first` once for each key, and then calls `second` in each attempt, until one has a final response. Use
-    /// it for work that must follow the commit, such as charging a card.
+    /// Runs `first` in a transaction that commits once for each key, and then calls `second`.
+    ///
+    /// Use this method for work that must follow the commit, such as charging a card. Each retry calls `second` again,
+    /// until `second` returns a [final response](crate#work-after-the-commit), which oncekey records and replays.
     ///
     #[cfg_attr(feature = "sqlx-0_9", doc = "```")]
     #[cfg_attr(not(feature = "sqlx-0_9"), doc = "```ignore")]
@@ -94,29 +103,36 @@ impl<T> Idempotent<T> {
     /// # let _: axum::routing::MethodRouter<_> = axum::routing::post(pay);
     /// ```
     ///
-    /// - `first` is like the closure of [`run`](Self::run), but returns a value, which commits as JSON with its writes.
-    ///   A retry skips `first`, and gets the same value.
-    /// - `second` runs after that commit, while oncekey holds no connection. **It must be safe to repeat, even while an
-    ///   earlier attempt still runs.** [The crate's documentation](crate#work-after-the-commit) says which of its
-    ///   responses are final.
-    /// - `second` must use only that value, and the rows that it names. A cart or the request can differ in a retry, so
-    ///   reading either could charge for one order and deliver another.
+    /// - `first` is like the closure of [`run`](Self::run), but returns a value instead of a response. oncekey stores
+    ///   that value as JSON in the same transaction. A retry skips `first`, and passes the stored value to `second`.
+    /// - `second` runs after that commit, while oncekey holds no connection. **It must be idempotent, even if an
+    ///   earlier attempt is still running.**
+    /// - `second` must use only the stored value, and the rows that the value identifies. The customer's cart or the
+    ///   request can change between attempts. If `second` read either, it could charge for one order and deliver
+    ///   another.
     /// - Both closures have the same error type.
     ///
-    /// To charge a card, `second` reads the payment's row, and calls the provider only if it is still pending:
+    /// To charge a card, read the payment's row in `second`, and call the provider only if the payment is still
+    /// pending:
     ///
-    /// - Take every parameter from the row, and none from the clock. A provider refuses a key whose parameters change.
-    /// - Stop before the provider forgets the key, often after 24 hours. A later call would charge again.
-    /// - Answer 202 while the provider has no result, as after a timeout, or its 409 for a concurrent duplicate.
+    /// - Take every parameter from that row, and derive none from the current time. A provider rejects an idempotency
+    ///   key that is reused with different parameters.
+    /// - Stop calling the provider before its idempotency key expires, often after 24 hours. A later call would charge
+    ///   the card again.
+    /// - Return 202 while you have no result from the provider, for example after a timeout, or after the provider
+    ///   returns 409 for a concurrent duplicate.
     /// - Treat a decline as final only if the provider never declines a key that it has charged, or may still charge.
+    ///   Otherwise, you could record a decline for a customer who has paid.
     ///
-    /// The response is a 500 that names the fix if the value cannot be stored, and nothing commits then. It is also a
-    /// 500 if a stored value no longer fits `V`, so keep that type compatible between releases.
+    /// If the value of `first` cannot be stored, nothing commits, and the response is a 500 that explains the fix. A
+    /// retry also gets a 500 if the stored value can no longer be deserialized as `V`, so keep that type compatible
+    /// between releases.
     ///
     /// # Cancel safety
     ///
-    /// axum drops a handler if its client disconnects. Before the commit, that rolls back. After it, the writes
-    /// stay, and only a retry calls `second` again. So let a worker finish what must happen even without a retry.
+    /// axum drops a handler's future if the client disconnects. Before the commit, that rolls back the transaction.
+    /// After the commit, the writes of `first` remain, and only a retry calls `second` again. If the work must finish
+    /// even without a retry, use a background worker to finish it.
     pub async fn run_then<D: Database, V: Serialize + DeserializeOwned, R: IntoResponse, E: IntoResponse>(
         self,
         once: &Once<D>,

@@ -19,19 +19,21 @@ pub enum Error {
     #[error("the key was already used with a different payload")]
     KeyReused,
 
-    /// The database is unavailable, or has refused a statement or the commit. If the connection was lost during
-    /// the commit, the work may have taken effect, and the next call then returns its result.
+    /// The database is unavailable, or has rejected a statement or the commit. If the connection was lost during the
+    /// commit, the work may have taken effect. If it did, the next call returns the stored result.
     #[error("a database call failed")]
     #[non_exhaustive]
     Database {
-        /// The server's error code, such as `40001` for a serialization failure. It is `None` without an answer.
+        /// The server's error code, such as `40001` for a serialization failure. It is `None` if the error did not come
+        /// from the server, for example after a lost connection.
         sqlstate: Option<String>,
         /// The driver's error.
         source: BoxError,
     },
 
-    /// The setup, an argument or the closure has a mistake, such as a missing schema. The transaction is rolled back.
-    /// Only after [`UsageKind::TransactionEnded`] may some of the closure's writes have committed.
+    /// There is a mistake in the setup, an argument or the closure, such as a missing schema. The transaction is rolled
+    /// back. The exception is [`UsageKind::TransactionEnded`], after which some of the closure's writes may have
+    /// committed.
     #[error("{kind}")]
     #[non_exhaustive]
     Usage {
@@ -42,7 +44,7 @@ pub enum Error {
     },
 }
 
-/// The mistake behind an [`Error::Usage`]. Its `Display` output names the fix, and contains no data of a request.
+/// The mistake behind an [`Error::Usage`]. Its `Display` output explains the fix, and contains no request data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum UsageKind {
@@ -67,22 +69,24 @@ pub enum UsageKind {
     UnreadableRecord,
     /// The closure changed the transaction's role, and did not change it back.
     #[error(
-        "the closure switched to a role that cannot record the response; end it with `SET LOCAL ROLE NONE`, or \
-         with the role that it started with"
+        "the closure switched to a role that cannot record the response; before the closure returns, run \
+         `SET LOCAL ROLE NONE`, or switch back to the original role"
     )]
     RoleChanged,
-    /// The transaction ended before the closure returned `Ok`. The writes after that point may have committed by
-    /// themselves, so oncekey tries to block the key. Later calls then get [`OutcomeUnknown`](Self::OutcomeUnknown).
+    /// The transaction ended before the closure returned `Ok`. The closure's later writes may have autocommitted, and a
+    /// retry would repeat them, so oncekey tries to block the key. Later calls then get
+    /// [`OutcomeUnknown`](Self::OutcomeUnknown).
     #[error(
-        "oncekey's transaction ended inside the closure, so later writes may have committed by themselves; either the \
-         closure sent COMMIT or ROLLBACK, or it ignored a database error and then called `begin()`, which makes sqlx \
-         roll back; remove that statement, or run the one that may fail in a nested transaction (a savepoint)"
+        "oncekey's transaction ended inside the closure, so later writes may have autocommitted; either the closure \
+         sent COMMIT or ROLLBACK, or it ignored a database error and then called `begin()`, which makes sqlx roll \
+         back; remove the COMMIT or ROLLBACK, or run the statement that may fail in a nested transaction (a \
+         savepoint)"
     )]
     TransactionEnded,
     /// The closure succeeded although one of its statements had failed.
     #[error(
-        "the closure ignored a database error and returned `Ok`, but that error undid its writes; run a statement \
-         that may fail in a nested transaction (a savepoint), or use ON CONFLICT"
+        "the closure ignored a database error and returned `Ok`, but that error aborted the transaction; run any \
+         statement that may fail in a nested transaction (a savepoint), or use ON CONFLICT"
     )]
     TransactionAborted,
     /// The response's status cannot be recorded.
@@ -100,8 +104,11 @@ pub enum UsageKind {
     /// The key is empty.
     #[error("the key must not be empty")]
     EmptyKey,
-    /// The payload has no JSON form.
-    #[error("cannot serialize the payload as JSON, so it cannot be compared with a duplicate's")]
+    /// The payload cannot be serialized as JSON.
+    #[error(
+        "cannot serialize the payload as JSON, so it cannot be compared with a duplicate's payload; pass the \
+         message's text or bytes instead"
+    )]
     InvalidPayload,
     /// The closure's result does not survive a round trip through JSON.
     #[error("cannot store the closure's result as JSON and read it back; return a simpler value, such as an ID")]
@@ -109,17 +116,21 @@ pub enum UsageKind {
     /// The closure's result is too large to store.
     #[error("the closure's result exceeds `max_response_size`; return an ID instead of the data")]
     ResultTooLarge,
-    /// The stored result is from a release in which the closure returned another type.
+    /// The stored result cannot be deserialized, because the closure returned another type when it was stored.
     #[error(
-        "this key's work has already taken effect, but its stored result does not fit the closure's type; keep \
-         that type compatible for as long as its records last"
+        "this key's work has already taken effect, but its stored result cannot be deserialized as the closure's \
+         return type; keep that type compatible until the stored results expire"
     )]
     IncompatibleResult,
     /// `run` was called for an operation that `run_then` has begun.
-    #[error("`run_then` began this key's operation, and only `run_then` can finish it; keep it on this route")]
+    #[error(
+        "`run_then` began this key's operation, and only `run_then` can finish it; use `run_then` instead of `run` on \
+         this route"
+    )]
     UnfinishedOperation,
-    /// An earlier call may have taken effect without a record, as after [`TransactionEnded`](Self::TransactionEnded).
-    /// The key stays blocked until an operator resolves it, or for 30 days.
+    /// An earlier call may have taken effect without storing a result, for example after
+    /// [`TransactionEnded`](Self::TransactionEnded). The key stays blocked until an operator resolves its record, or
+    /// for 30 days.
     #[error(
         "an earlier call left this key with an unknown outcome; find it with `oncekey records list --state unknown`, \
          and resolve it with `oncekey records resolve`"

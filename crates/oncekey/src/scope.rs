@@ -4,8 +4,8 @@ use std::fmt::Display;
 
 /// An integer, a string or a UUID that identifies an account or a message. `7` and `"7"` are the same ID.
 ///
-/// To use an ID type of your own, write `impl oncekey::Id for UserId {}`. Its `Display` output is stored, so that
-/// must differ for different IDs and must not change between releases.
+/// To use an ID type of your own, write `impl oncekey::Id for UserId {}`. oncekey stores the type's `Display` output,
+/// so that output must be unique for each ID, and must not change between releases.
 #[diagnostic::on_unimplemented(
     note = "use an integer, a string or a `uuid::Uuid`, or `impl oncekey::Id for {Self} {{}}`"
 )]
@@ -19,10 +19,11 @@ ids!(i16, i32, i64, i128, u16, u32, u64, u128, usize, str, String, uuid::Uuid);
 
 impl<T: Id + ?Sized> Id for &T {}
 
-/// Who owns a key: the [`Id`] of an account, or a tuple of up to four, such as `(tenant, user)`.
+/// The owner of a key: the [`Id`] of an account, or a tuple of up to four IDs, such as `(tenant, user)`.
 ///
-/// Each scope has its own keys, so a caller never gets the response of another. Use an ID that your authentication
-/// has verified, and that outlasts the credential: with a token as the scope, a retry after a refresh would run again.
+/// Each scope has its own keys, so one caller never gets another caller's response. Use a stable ID that your
+/// authentication has verified. Do not use an access token: after a token refresh, a retry would have a different
+/// scope, and would repeat the operation.
 ///
 /// Different tuples never collide. The stored form has at most 255 characters, and no control characters.
 #[diagnostic::on_unimplemented(

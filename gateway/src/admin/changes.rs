@@ -231,11 +231,15 @@ pub(crate) fn explain(id: OperationId, result: ActionResult) -> String {
         ActionResult::NotFound => format!("There is no record {id}, or it has expired."),
         ActionResult::Live => format!("{id} is being executed; purging it could let a retry execute it twice."),
         ActionResult::HasNextRecord => {
-            format!("{id} is a redirect that protects its key's later records; purge all of them by their key.")
+            format!(
+                "{id} is a redirect, and later records with the same key depend on it; select the records by key to \
+                 purge them together."
+            )
         }
         ActionResult::NotUnknown(state) => {
             format!(
-                "{id} is already {state}; only unknown records can be resolved, or a recorded 5xx or a resolution replaced."
+                "{id} is already {state}; you can only resolve an unknown record, or replace a recorded 5xx or an \
+                 earlier resolution."
             )
         }
         ActionResult::Committed => format!(

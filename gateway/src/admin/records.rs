@@ -118,7 +118,7 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
     if let Some(started_at) = &request.started_at {
         let found = admin.session().show(id, false).await?.ok_or_else(not_found)?;
         if found.record.started_at != *started_at {
-            let detail = format!("{id} has had another attempt since you looked. Nothing was changed.");
+            let detail = format!("{id} has had another attempt since you read its record. Nothing was changed.");
             return Err(ApiError::new(StatusCode::CONFLICT, detail));
         }
     }

@@ -276,7 +276,7 @@ pub struct UnmatchedPath {
 }
 
 /// How well each of a node's routes is protected against a second execution (see
-/// `docs/guarantees.md`).
+/// `docs/gateway/guarantee-levels.md`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Guarantees {
     /// The level of each enforcing route.

@@ -2,7 +2,7 @@
 //!
 //! The checks first test the backend and the optional `redis_lock` server. They then open
 //! the store without migrating it, and compare the protection that it offers against a second execution
-//! with each route's `min_guarantee` setting (see `docs/guarantees.md`).
+//! with each route's `min_guarantee` setting (see `docs/gateway/guarantee-levels.md`).
 
 use std::io;
 use std::path::Path;
@@ -127,7 +127,8 @@ async fn check_postgres(url: &PostgresOptions, settings: &Settings, report: &mut
     }
     if !info.other_schemas.is_empty() {
         let message = format!("another schema also contains oncekey's tables: {}", info.other_schemas.join(", "));
-        let hint = "give all gateways of a service the same oncekey_schema; otherwise each executes a key once";
+        let hint = "give all gateways of a service the same oncekey_schema; otherwise an operation can execute \
+                    once in each schema";
         report.warn("store", message, Some(hint));
     }
     check_clock(sent_at, info.now, received_at, report);

@@ -176,9 +176,9 @@ pub(crate) enum Command {
     },
     /// Copy records and the audit log to another store
     ///
-    /// Stop all gateways first. The copy covers every namespace and needs no encryption keys. It
-    /// retires the source, and the destination is incomplete until it finishes; `serve` refuses
-    /// both. Run the same command again to resume.
+    /// Stop all gateways first. The copy covers every namespace and needs no encryption keys. It marks the source as
+    /// retired, and marks the destination as incomplete until the copy finishes. `serve` does not start with a retired
+    /// or incomplete store. If the copy is interrupted, run the same command again to resume.
     ///
     /// Exits with status 1 if a gateway or an application holds a lease, or the destination has a conflicting record.
     #[command(arg = flag("--json"))]

@@ -35,7 +35,7 @@ pub(crate) struct VerifyArguments {
     /// Also write the results to this file as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// Also exit with status 1 if a check is inconclusive, as it is after a mistyped path or an expired token
+    /// Also exit with status 1 if a check is inconclusive, for example because of a wrong path or an expired token
     #[arg(long)]
     strict: bool,
     /// Allow real writes to a host that is not a loopback address

@@ -102,7 +102,8 @@ impl FromStr for Jwks {
             None => parse_http_url(text)?,
         };
         if url.scheme() == "http" && !is_loopback(&url) {
-            let message = "http:// is only allowed for loopback addresses, because keys replaced in transit could forge any scope";
+            let message = "http:// is only allowed for loopback addresses, because an attacker who replaces the \
+                           keys in transit could forge any scope";
             return Err(message.to_owned());
         }
         Ok(Self::Url(url))

@@ -224,7 +224,10 @@ impl Validator<'_> {
         }
         self.require_postgres("transactional");
         if !self.top.encryption_keys.is_empty() {
-            self.error("transactional", "cannot be combined with `[encryption]`, because the application has no keys");
+            self.error(
+                "transactional",
+                "cannot be combined with `[encryption]`, because the application does not have the encryption keys",
+            );
         }
     }
 

@@ -32,10 +32,10 @@ pub enum SchemaError {
     NotCreatable(String),
     /// Another role, which is no superuser, owns the schema. It would gain the privileges of the installing role.
     #[error(
-        "schema {schema} belongs to the role {owner}, which would gain the privileges of {login}; leave out the \
-         installation with `auto_migrate = false` if the schema is current, or, if {owner} is your own role, connect \
-         as that role or run `ALTER ROLE {login} SET ROLE {owner}`; otherwise select another schema with \
-         `oncekey_schema` in the URL"
+        "schema {schema} belongs to the role {owner}, which would gain the privileges of {login}; if the schema is up \
+         to date, skip the installation with `auto_migrate = false`; if {owner} is your own role, connect as that \
+         role or run `ALTER ROLE {login} SET ROLE {owner}`; otherwise select another schema with `oncekey_schema` in \
+         the URL"
     )]
     Untrusted {
         /// The schema's name.
@@ -49,7 +49,10 @@ pub enum SchemaError {
     #[error("{0}")]
     Refused(String),
     /// A newer version of oncekey has migrated the schema, and declared this version too old for it.
-    #[error("schema version {found} is newer than version {known}, and no longer supports it; upgrade oncekey")]
+    #[error(
+        "schema version {found} is newer than version {known}, which this release uses, and is not backward \
+         compatible; upgrade oncekey"
+    )]
     Newer {
         /// The version in the database.
         found: u32,
@@ -96,7 +99,7 @@ pub(crate) enum PgError {
     #[error("the record kept changing while it was being written")]
     Contended,
     /// An application has called `oncekey.complete`, which locks the record's row until it commits.
-    #[error("an application's open transaction holds the record")]
+    #[error("an application's open transaction holds a lock on the record")]
     Held,
     #[error("too many pending operations")]
     QueueFull,

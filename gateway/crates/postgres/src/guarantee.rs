@@ -76,7 +76,11 @@ pub(crate) async fn read_and_remember(session: &Session) -> Result<Settings, PgE
         && settings.standbys.is_some_and(|standbys| standbys.connected > 0)
         && let Err(error) = session.query(REMEMBER_STANDBY, &[]).await
     {
-        tracing::warn!(%error, "cannot note in the store that it has a standby");
+        tracing::warn!(
+            %error,
+            "cannot record that PostgreSQL has a standby; if the standby disconnects, the reported guarantee level \
+             may be too high"
+        );
     }
     Ok(settings)
 }

@@ -71,8 +71,8 @@ pub enum Error {
     ScanInterrupted,
     /// The store was written with a later layout version, which declared this one too old.
     #[error(
-        "the store has layout {found}, which no longer supports layout {supported}; use the oncekey version \
-         that created it, or another `prefix`"
+        "the store has layout {found}, which is incompatible with this release's layout {supported}; use the oncekey \
+         version that created it, or another `prefix`"
     )]
     NewerLayout {
         /// The store's layout version.

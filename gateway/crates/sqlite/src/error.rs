@@ -17,7 +17,10 @@ pub enum SchemaError {
     #[error("{0} is not a oncekey database")]
     Foreign(PathBuf),
     /// A later version of oncekey has migrated the database, and declared this version too old for it.
-    #[error("{path} has schema version {found}, which no longer supports version {supported}; upgrade oncekey")]
+    #[error(
+        "{path} has schema version {found}, which is incompatible with this release's schema version {supported}; \
+         upgrade oncekey"
+    )]
     Newer {
         /// The database file.
         path: PathBuf,

@@ -80,16 +80,16 @@ impl CopyMarker {
         let message = match self.stage {
             CopyStage::Complete => return Ok(()),
             CopyStage::Retiring => format!(
-                "the store is retired, and its copy to {peer} has not finished; run the same `oncekey copy` again, \
-                 or give up the copy with `oncekey copy --reactivate URL` on this store"
+                "the store is retired, and its copy to {peer} has not finished; run the same `oncekey copy` again, or \
+                 abandon the copy with `oncekey copy --reactivate URL` on this store"
             ),
             CopyStage::Incomplete => format!(
                 "the store is incomplete, because the copy from {peer} has not finished; run the same \
                  `oncekey copy` again"
             ),
             CopyStage::Retired => format!(
-                "the store is retired, because it was copied to {peer}; use that store, or, if no gateway has \
-                 used it, go back with `oncekey copy --reactivate URL` on this store"
+                "the store is retired, because it was copied to {peer}; use that store, or, if no gateway has used \
+                 it, switch back by running `oncekey copy --reactivate URL` on this store"
             ),
         };
         Err(StoreError::Misconfigured(OutOfServiceError(message).into()))

@@ -81,7 +81,8 @@ impl Oncekey {
     ///
     /// The caller's scope is extracted from `request`. Returns `None` if the operation does not
     /// exist, has expired or belongs to another scope or namespace. Fails if the store cannot be read.
-    /// This does not call [`ForwardAuth`], so it finds no operation whose scope comes from there.
+    /// This method does not call [`ForwardAuth`], so it cannot find an operation whose scope comes from the
+    /// authentication service.
     ///
     /// ```
     /// use axum::extract::{Path, State};

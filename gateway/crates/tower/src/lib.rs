@@ -5,8 +5,9 @@
 //! attempt. The first request executes and retries receive the recorded response, even after a
 //! crash, disconnect or timeout.
 //!
-//! If a handler writes only to PostgreSQL, use the crate `oncekey` instead. It is smaller, and frees a key at once
-//! after a crash. This layer is for handlers with other effects, such as a payment, and for other stores.
+//! If a handler writes only to PostgreSQL, use the crate `oncekey` instead. It is smaller, and lets a retry run
+//! immediately after a crash. This layer is for handlers with other side effects, such as a payment, and for other
+//! stores.
 //!
 //! ```no_run
 //! use std::time::Duration;
@@ -44,10 +45,10 @@
 //!
 //! # Unknown outcomes
 //!
-//! **By default, an operation that may have taken effect is never executed again.** The claim is
-//! durable before the handler runs, and the response is durable before the client receives it. If
-//! the process dies in between, the outcome is unknown. Retries then receive 504 `outcome-unknown`
-//! until an operator resolves the record or it expires.
+//! **By default, an operation that may have taken effect is never executed again.** Before the handler runs, the layer
+//! *claims* the key by writing a durable record to the store. It adds the response to that record before the client
+//! receives it. If the process dies between those writes, the outcome is unknown. Retries then receive 504
+//! `outcome-unknown` until an operator resolves the record or it expires.
 //!
 //! This costs two durable writes per execution, buffering of responses until they are recorded, and
 //! an occasional manual resolution.
@@ -64,9 +65,9 @@
 //!   - 401 and 403 free the key for any request.
 //!   - 425, 429, and a 503 with `Retry-After` let a retry execute again.
 //!   - 408, 502, 504, and a 503 without `Retry-After` leave the outcome unknown.
-//! - A request that follows a 301, 307 or 308 executes once, with the same key. If your server terminates
-//!   TLS, add `http::uri::Scheme::HTTPS` to the request extensions. Without it or `X-Forwarded-Proto`, a
-//!   redirect to the request's own URL with `https` frees the key.
+//! - If a client follows a 301, 307 or 308 with the same key, the redirected request executes once. If your server
+//!   terminates TLS, add `http::uri::Scheme::HTTPS` to the request extensions. Without that extension or
+//!   `X-Forwarded-Proto`, a redirect to the `https` form of the request's own URL frees the key.
 //! - A handler runs to completion even if its client disconnects. The [`Attempt`] request extension
 //!   holds the operation ID and the attempt number.
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
@@ -78,8 +79,8 @@
 //! - Authenticate requests before this layer. A replay does not reach the inner service.
 //! - The handler of a keyed request runs in its own task. Task-local values from outer middleware do not
 //!   reach it, and only a timeout inside this layer can stop it.
-//! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
-//!   1 MiB is delivered but not stored. A transactional route refuses such a body before the commit.
+//! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over 1 MiB is delivered
+//!   but not stored. A transactional route rejects such a body before the commit.
 //! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
 //!   chain contains [`NotExecuted`].
 //! - oncekey does not authenticate the scope. A client that can choose its scope can read other
@@ -107,7 +108,7 @@
 //!
 //! `sqlite`, `aws-lc-rs` and `encryption` compile C code. The memory store is always available.
 //!
-//! Items that this documentation does not show serve the gateway, and may change in any release.
+//! Items that are hidden from this documentation exist for the gateway, and may change in any release.
 
 // Each module imports only the modules before it in this order:
 // policy, shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.

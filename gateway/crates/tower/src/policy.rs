@@ -35,8 +35,8 @@ pub struct Policy {
     pub on_unknown: OnUnknown,
     /// An operation with an unknown outcome is executed again only if it has had fewer attempts than this.
     pub max_attempts: u32,
-    /// An operation with an unknown outcome is executed again only this soon after its first claim. Later,
-    /// the upstream or its providers may have forgotten the key.
+    /// How long after its first claim an operation with an unknown outcome may be executed again. After that time, the
+    /// upstream or its providers may have forgotten the key.
     pub retry_window: Duration,
     /// Whether the application commits its response by calling `oncekey.complete` (protocol rules X1 to X6).
     #[doc(hidden)]
@@ -55,8 +55,8 @@ pub struct Timing {
     pub duplicate_wait: Duration,
     /// The value of the `Retry-After` header.
     pub retry_after: Duration,
-    /// How long after its claim a request gets `in-progress`, while its execution continues. A duplicate waits no
-    /// longer than that. With `None`, the first request waits for its response.
+    /// How long a request waits after claiming its key before it gets `in-progress`. The handler keeps running. A
+    /// duplicate waits no longer than this either. With `None`, the first request waits for its response.
     pub response_timeout: Option<Duration>,
     /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,

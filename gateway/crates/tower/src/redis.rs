@@ -21,8 +21,9 @@ pub async fn open(url: &str) -> Result<Arc<RedisStore>, StoreError> {
     Ok(Arc::new(RedisStore::open(options).await?))
 }
 
-/// Adds locks in Redis to a PostgreSQL store, which keep the duplicates of running operations away from
-/// it. This is the gateway's `redis_lock`. It succeeds even if Redis is unavailable.
+/// Adds Redis locks to a PostgreSQL store, to reduce the queries that duplicates of running operations cause.
+///
+/// This is the gateway's `redis_lock` setting. The call succeeds even if Redis is unavailable.
 ///
 /// ```no_run
 /// # async fn run() -> Result<(), oncekey_tower::StoreError> {

@@ -128,8 +128,9 @@ impl Route {
     /// If a source is in the body, every request of the route is buffered and limited by
     /// [`max_request_size`](Self::max_request_size), whether or not it has a key.
     ///
-    /// **For a webhook, also set its [`profile`](Self::profile).** Otherwise the rejection of one forgery is recorded,
-    /// and the real event with that ID gets 409 at every delivery.
+    /// **For a webhook, also set the route's [`profile`](Self::profile).** Otherwise, an attacker can send a forged
+    /// event with a real event's ID. The layer records your handler's rejection under that ID, and every delivery of
+    /// the real event then gets 409.
     ///
     /// ```
     /// # use oncekey_tower::Route;
@@ -172,8 +173,9 @@ impl Route {
 
     /// Sends the inner service a key derived from the namespace, scope and key in each of these headers.
     ///
-    /// A client that reuses its key, as after `ttl`, gets the same derived key, and a provider may return the old
-    /// charge. So save the provider's charge ID in a unique column, and book the amount that the provider reports.
+    /// If a client reuses its key, for example after `ttl`, the new operation gets the same derived key. A payment
+    /// provider may then return the earlier charge instead of making a new one. To avoid crediting that charge twice,
+    /// save the provider's charge ID in a unique column. Record the amount that the provider reports.
     pub fn forward_key_as(self, headers: impl IntoIterator<Item = HeaderName>) -> Self {
         Self { forward_key_as: headers.into_iter().collect(), ..self }
     }
@@ -198,11 +200,14 @@ impl Route {
         self.policy(|policy| policy.timing.duplicate_wait = wait)
     }
 
-    /// Answers `in-progress` if the handler has not finished this long after the claim. The handler runs on, for up
-    /// to the policy's `upstream_timeout`. By default, the first request waits for its response.
+    /// Returns `in-progress` to the client if the handler has not finished this long after the key was claimed.
     ///
-    /// If `in-progress` is a 202, as it is by default, its `Location` names a URL at which the caller can poll the
-    /// operation. A route whose scope can be [fixed](ScopeExtractor::fixed), or the path, has no such URL.
+    /// The handler keeps running, for up to the policy's `upstream_timeout`. By default, the first request waits for
+    /// its response.
+    ///
+    /// If `in-progress` is a 202, as it is by default, its `Location` header has a URL at which the caller can poll the
+    /// operation. There is no such URL if the route's scope can be a [fixed value](ScopeExtractor::fixed) or the
+    /// request's path, because anyone who knew the operation ID could then read the response.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -283,7 +288,8 @@ impl Route {
         self.require_key().policy(|policy| policy.transactional = true)
     }
 
-    /// Forwards every request unchanged, including duplicates, and counts the outcome it would have had.
+    /// Enables shadow mode, which protects nothing. The layer forwards every request unchanged, including duplicates,
+    /// and only counts the outcome that each request would have had.
     pub fn shadow(self) -> Self {
         Self { shadow: true, ..self }
     }

@@ -48,9 +48,10 @@ pub(crate) async fn run(session: &mut Session<'_>) -> Vec<Finding> {
                 Check::Replay => replay::check(session, &controls).await,
                 Check::KeyReused => key_reused::check(session).await,
                 Check::Concurrent if !session.evidence.is_empty() => concurrent::check(session, replays).await,
-                Check::Disconnect if replays && has_race => {
-                    Err(Verdict::not_run("its retry is a concurrent duplicate, and those are executed again"))
-                }
+                Check::Disconnect if replays && has_race => Err(Verdict::not_run(
+                    "a retry after a disconnect is a concurrent duplicate, and the server executes concurrent \
+                     duplicates again",
+                )),
                 // A server that replays nothing would pass most of the other checks.
                 Check::ScopeIsolation if replays => scope::check(session).await,
                 Check::Disconnect if replays => disconnect::check(session).await,

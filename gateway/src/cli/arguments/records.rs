@@ -33,12 +33,14 @@ pub(crate) enum RecordsCommand {
     /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
     /// and the next retry executes it. To resolve a recorded 5xx or to correct a resolution, give the record's ID.
     ///
-    /// If you have refunded its payment, use `--as completed` with a 4xx. With `--as failed`, a retry could reuse the
-    /// refunded payment and place an unpaid order.
+    /// If you have refunded the operation's payment, use `--as completed` with a 4xx response. With `--as failed`, a
+    /// retry could reuse the refunded payment and place an unpaid order.
     ///
-    /// On a resumable route of the Python package, first undo the operation's steps and payments. After `--as failed`,
-    /// the retry repeats them. Undo them only once `retry_window` (23 hours) has passed, or a retry skips the undone
-    /// steps and pays. To act sooner, use `--as completed` with a 4xx, and undo them afterwards.
+    /// On a resumable route of the Python package, a retry after `--as failed` repeats the operation's steps and
+    /// payments, so undo them before you resolve the record. Wait until `retry_window` (23 hours) has passed before you
+    /// undo anything. Until then, a retry can resume the operation, skip the steps that you undid, and make the
+    /// payment. To act sooner, first stop the retries with `--as completed` and a 4xx response, and then undo the steps
+    /// and payments.
     Resolve {
         #[command(flatten)]
         selection: Selection,
@@ -53,11 +55,12 @@ pub(crate) enum RecordsCommand {
     },
     /// Delete records
     ///
-    /// The next request with a purged key is executed again. Records in the state `processing` are skipped. An
-    /// unfinished operation of the Rust library's `run_then`, such as a pending payment, is `completed` and is deleted.
+    /// The next request with a purged key starts a new operation. Records in the state `processing` are skipped.
+    /// However, an unfinished operation of the Rust library's `run_then`, such as a pending payment, has the state
+    /// `completed`, so its record is deleted.
     ///
-    /// The retry of an open resumable operation would repeat its steps and payments. First resolve it and undo those,
-    /// as `records resolve --help` describes.
+    /// If you purge an unfinished operation of a resumable route (Python package), a retry repeats its steps and
+    /// payments. First resolve the operation and undo its steps and payments, as `records resolve --help` describes.
     Purge {
         #[command(flatten)]
         selection: Selection,
@@ -137,7 +140,7 @@ pub(crate) struct ChangeArguments {
     /// Only show what would be changed
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Do not ask before changing records that match a filter, purging an unknown one, or resolving one again
+    /// Do not ask before changing records by filter, purging an unknown outcome, or correcting a resolution
     #[arg(long)]
     pub(crate) yes: bool,
     /// Reason to record in the audit log

@@ -43,7 +43,7 @@ pub(crate) async fn change(
         print_ids(&change, true, console)?;
         let as_state = target_state.map_or_else(String::new, |state| format!(" as {state}"));
         let verb = change.action.verb();
-        console.note(&format!("Would {verb} {count}{as_state}; nothing was changed. After that: {retry_message}"));
+        console.note(&format!("Would {verb} {count}{as_state}; nothing was changed. If applied: {retry_message}"));
         return Ok(());
     }
 
@@ -51,9 +51,10 @@ pub(crate) async fn change(
     let question = match id {
         _ if options.yes || change.matched.is_empty() => None,
         None => Some(format!("{verb} {count}?")),
-        Some(id) if target_state.is_none() && is_unknown(session, id).await? => {
-            Some(format!("The outcome of {id} is unknown, so a retry could make it take effect twice. Purge it?"))
-        }
+        Some(id) if target_state.is_none() && is_unknown(session, id).await? => Some(format!(
+            "The outcome of {id} is unknown, so a retry after the purge could make the operation take effect \
+             twice. Purge it?"
+        )),
         Some(id) if target_state.is_some() => {
             if store.predict(id, &change.command(operator)).await? == ActionResult::Done {
                 confirm_correction(session, id, console).await?;

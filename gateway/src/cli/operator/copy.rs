@@ -185,9 +185,9 @@ impl Stores<'_> {
         for store in [self.source, self.destination] {
             if store.backend().transfer()?.copy_status().await?.has_leases {
                 return Err(Error::failed(format_args!(
-                    "A gateway or an application holds a lease on {}. Stop those of all namespaces and try again. \
-                     The lease of a killed process ends by default after 30s for a gateway (`node_lease`), and 5m for \
-                     the Python package (`lease`).",
+                    "A gateway or an application holds a lease on {}. Stop the gateways and applications of all \
+                     namespaces, and try again. The lease of a killed process ends by default after 30s for a gateway \
+                     (`node_lease`), and 5m for the Python package (`lease`).",
                     store.describe()
                 )));
             }

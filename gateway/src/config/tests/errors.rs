@@ -37,7 +37,8 @@ const CASES: &[(&str, &str)] = &[
     ("[defaults]\nfingerprint = []", "2:15: defaults.fingerprint: expected a table; allowed in it: ignore, headers"),
     (
         "[jwt]\njwks = \"http://issuer.example/jwks\"",
-        "2:8: jwt.jwks: http:// is only allowed for loopback addresses, because keys replaced in transit could forge any scope; allowed: file:PATH, https://HOST/PATH, or http:// on loopback",
+        "2:8: jwt.jwks: http:// is only allowed for loopback addresses, because an attacker who replaces the keys in \
+         transit could forge any scope; allowed: file:PATH, https://HOST/PATH, or http:// on loopback",
     ),
     (
         "[jwt]\naudience = [\"a\", \"\"]",

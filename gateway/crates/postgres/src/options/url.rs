@@ -116,7 +116,8 @@ fn take_tls(parameters: &mut Parameters<'_>, is_socket: bool) -> Result<(SslMode
         | (None | Some("require" | "verify-ca"), Some("system")) => (SslMode::Require, Verification::Host),
         (Some(weak @ ("prefer" | "allow" | "disable")), Some("system")) => {
             return Err(UrlError(format!(
-                "sslrootcert=system asks for a verified server, but sslmode={weak} accepts any; use sslmode=verify-full"
+                "sslrootcert=system asks for a verified server, but sslmode={weak} accepts any server; use \
+                 sslmode=verify-full"
             )));
         }
         (Some("verify-ca"), _) | (Some("require"), Some(_)) => (SslMode::Require, Verification::Authority),

@@ -69,12 +69,13 @@ impl Attempt {
     ///
     /// The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
     ///
-    /// It prevents a duplicate only while that service remembers it, which Stripe does for 24 hours. A retry of a
-    /// failed or transactional attempt can come later. So commit a payment's row first, and stop sending the payment
-    /// when that row is too old.
+    /// The key prevents a duplicate only while that service remembers it, which Stripe does for 24 hours. A retry of a
+    /// failed or transactional attempt can arrive later, and would charge again. To prevent that, commit a row for the
+    /// payment before you call the provider, and stop calling the provider before the row reaches that age.
     ///
-    /// A client that reuses its key, as after `ttl`, gets the same derived key, and the provider may return the old
-    /// charge. So save the provider's charge ID in a unique column, and book the amount that the provider reports.
+    /// If a client reuses its key, for example after `ttl`, the new operation gets the same derived key. The provider
+    /// may then return the earlier charge instead of making a new one. To avoid crediting that charge twice, save the
+    /// provider's charge ID in a unique column. Record the amount that the provider reports.
     pub fn derive_key(&self, name: &str) -> String {
         self.id.derive_key(self.identity.scope().value(), name)
     }

@@ -23,10 +23,10 @@ pub enum RouteError {
     SqlCompletionUnsupported(String),
     /// A webhook route is transactional, so a forged handshake that gets a 2xx would block the real event.
     #[error(
-        "route {0}: a webhook route cannot be transactional, because a forgery could block the real event; verify the \
-         sender in your handler, and then call `once`, the Rust library or the SQL functions, without a webhook route; \
-         otherwise set `transactional = false` on this route (in the layer, remove `.transactional()`), and confirm \
-         each event with `Oncekey-Outcome: completed`, which is best effort"
+        "route {0}: a webhook route cannot be transactional, because a forged event could block the real event; \
+         verify the sender in your handler, and then call `once`, the Rust library or the SQL functions, without a \
+         webhook route; otherwise set `transactional = false` on this route (in the layer, remove \
+         `.transactional()`), and confirm each event with `Oncekey-Outcome: completed`, which is best effort"
     )]
     TransactionalWebhook(String),
     /// A webhook or JSON-RPC route could respond with 202, after which the client would never retry.

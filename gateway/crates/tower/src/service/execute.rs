@@ -145,8 +145,8 @@ fn declared_class(head: &response::Parts, route: &MatchedRoute, identity: &Ident
     } else if head.status.is_success() {
         tracing::warn!(
             operation = %identity.id(), route = route.name(),
-            "a webhook's 2xx has no `Oncekey-Outcome: completed`, so its next delivery executes again; \
-             the handler must add that header after it has verified the sender"
+            "a webhook's 2xx has no `Oncekey-Outcome: completed`, so the event's next delivery executes again; the \
+             handler must add that header after it has verified the sender"
         );
         Some(ResponseClass::Released)
     } else {

@@ -314,7 +314,8 @@ impl KeyedExchange {
             self.route.layer.webhook_differences.increment(1);
             tracing::warn!(
                 operation = %id, route = self.route.name(),
-                "a webhook with a different body was acknowledged as a duplicate; if it holds other events, change `key_from`"
+                "a webhook with a different body was acknowledged as a duplicate; if the body contains different \
+                 events, change `key_from` so that they get different keys"
             );
         }
         (is_same_body != Some(true) || recorded.body == RecordedBody::NotStored)

@@ -68,7 +68,7 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     {
         return Err(Verdict::fail(
             format!("{subject} got {response}, but the {} profile requires {}.", profile.name(), expected.as_u16()),
-            "Clients that follow this convention may take the rejection for a temporary error and keep retrying.",
+            "Clients that follow this convention may mistake the rejection for a transient error and keep retrying.",
             "Respond with the profile's status, or omit --profile to accept any rejection. With oncekey, set \
              `profile` on the route.",
         ));

@@ -55,7 +55,7 @@ pub(super) async fn check(session: &mut Session<'_>, controls: &[(Request, Obser
                 "If the API reads its key from another header, name that header with --key-header. Otherwise, store \
                  the response under the key, in a store that all instances share, and send it to retries. With \
                  oncekey, check that the URL is the gateway's, and that a route matches it and is not in shadow mode. \
-                 The handler of a webhook must also answer with `Oncekey-Outcome: completed`.",
+                 The handler of a webhook must also respond with `Oncekey-Outcome: completed`.",
             ),
         ));
     }

@@ -112,12 +112,12 @@ async fn dry_run_lists_records_without_changes() {
         assert_eq!(output.json(), expected_json(0, id, RETRY_HINT));
         assert_eq!(
             output.stderr,
-            format!("Would resolve 1 record as failed; nothing was changed. After that: {RETRY_HINT}\n")
+            format!("Would resolve 1 record as failed; nothing was changed. If applied: {RETRY_HINT}\n")
         );
 
         let output = records(&fixture, &format!("purge {selection} --dry-run")).await;
         assert_eq!(output.stdout, format!("{id}\n"));
-        assert_eq!(output.stderr, format!("Would purge 1 record; nothing was changed. After that: {PURGE_HINT}\n"));
+        assert_eq!(output.stderr, format!("Would purge 1 record; nothing was changed. If applied: {PURGE_HINT}\n"));
     }
     assert_eq!(state(&fixture, id).await, Some(State::Unknown));
 }

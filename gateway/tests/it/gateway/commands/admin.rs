@@ -126,7 +126,7 @@ async fn resolving_as_completed_replays_given_response() {
     assert_eq!(upstream.executions("acc-1", "lost"), 2);
     let repeated = gateway.run_cli(&resolve);
     assert_eq!(repeated.status.code(), Some(1));
-    assert!(stderr(&repeated).contains("only unknown records can be resolved"));
+    assert!(stderr(&repeated).contains("you can only resolve an unknown record"));
     gateway.stop().await;
     peer.stop().await;
 }

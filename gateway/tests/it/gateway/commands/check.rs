@@ -268,7 +268,7 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
         (
             "CREATE OR REPLACE VIEW private.oncekey_schema AS \
              SELECT 99 AS version, 99 AS oldest_supported_version, NULL AS copy_marker",
-            "no longer supports",
+            "is not backward compatible",
         ),
     ] {
         execute(change).await;
