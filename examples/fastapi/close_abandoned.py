@@ -30,9 +30,9 @@ async def close_abandoned_checkouts() -> None:
 
 
 async def end_payment(db: Db, operation: oncekey.UnknownOperation) -> tuple[int, dict[str, str]]:
-    # Raise if a payment may be from an earlier checkout with the same key, which had the same operation ID. That is so
-    # if there are several, or if Stripe has answered one that the last attempt did not save. We would otherwise report
-    # or cancel the wrong payment.
+    # Find this checkout's payment by its operation ID. A client that reuses an expired key gets the same ID again, so
+    # raise if the row could belong to an earlier checkout: if there are several rows, or if the row is older than the
+    # last attempt and has a result from Stripe. We would otherwise report or cancel the wrong payment.
     async with db.begin():
         payment = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation.id)))).one_or_none()
     if payment and payment.created_at < operation.started_at and (payment.intent_id or payment.status != "pending"):
@@ -41,7 +41,7 @@ async def end_payment(db: Db, operation: oncekey.UnknownOperation) -> tuple[int,
     if payment and payment.order_id:  # The webhook has placed the order.
         return 201, {"payment_id": str(payment.payment_id), "order_id": payment.order_id}
     if payment:
-        # Search, because the response with the ID at Stripe may have been lost.
+        # Search by our own ID, because the response with the PaymentIntent's ID may have been lost.
         query = f"metadata['payment_id']:'{payment.payment_id}'"
         for intent in (await provider.v1.payment_intents.search_async({"query": query})).data:
             if intent.status != "canceled":

@@ -39,7 +39,7 @@ class NewPayment(BaseModel):
 async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
 
-    # 1. Save the payment. Later code uses only this step's result, because a retry's request can differ.
+    # 1. Save the payment. Later code uses only this step's result, because a crafted retry can parse differently.
     payment_id, cents, method = await operation.astep("save", db, save_payment, payment, account_id)
 
     # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
@@ -90,7 +90,7 @@ async def receive_event(request: Request, stripe_signature: Annotated[str, Heade
     if event.type not in ("payment_intent.succeeded", "payment_intent.payment_failed"):
         return
 
-    # Stripe also reports payments that were made elsewhere. After an error, it would resend them for days.
+    # Ignore payments that were made elsewhere. If we returned an error, Stripe would resend their events for days.
     try:
         payment_id = UUID(event.data.object["metadata"]["payment_id"])
     except (KeyError, ValueError):

@@ -112,8 +112,8 @@ impl Payments {
         let (status, charge) = match self.provider.charge(id, payment.amount, &payment.card).await {
             Ok(Decision::Charged(charge)) => ("paid", Some(charge)),
             Ok(Decision::Declined) => ("declined", None),
-            // Keep the payment pending, because the card may have been charged. After a decline, the customer would
-            // pay again.
+            // Keep the payment pending, because the card may have been charged. If we marked it as declined, the
+            // customer would pay again.
             Err(error) => {
                 tracing::warn!(%id, %error, "the provider has no result yet");
                 return Ok(payment);

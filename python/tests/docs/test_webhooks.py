@@ -11,7 +11,7 @@ import oncekey
 from tests.support.docs import DOCS, samples
 from tests.support.harness import Database, unique
 
-(HANDLER,) = samples(DOCS / "gateway/webhooks.md", "One payment in two events")
+(HANDLER,) = samples(DOCS / "webhooks.md", "One payment in two events")
 EVENTS = [
     ("checkout.session.completed", {"mode": "payment", "payment_status": "paid", "payment_intent": "pi_1"}),
     ("payment_intent.succeeded", {"id": "pi_1"}),

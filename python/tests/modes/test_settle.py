@@ -106,14 +106,14 @@ def test_routes_status_list_wins_over_the_applications(application: dict, route:
 
 
 REFERENCE = ROOT / "docs/reference/retries.md"
-SAFE_TO_REPEAT = "Safe to repeat: transactional or resumable"
+SAFE_TO_REPEAT = "Transactional or resumable"
 COLUMNS = {
     "At-most-once": Mode.AT_MOST_ONCE,
     "Resumable": Mode.RESUMABLE,
     "Transactional": Mode.TRANSACTIONAL,
     "Transactional, FastAPI and Rust": Mode.TRANSACTIONAL,
     "Transactional, Django": Mode.TRANSACTIONAL,
-    "Django setting": Mode.ATOMIC_REQUESTS,
+    "`atomic_requests` mode": Mode.ATOMIC_REQUESTS,
 }
 # The statuses that stand for each phrase in the first table. Note 2 says that a 501 counts as a 500.
 STATUSES = {
@@ -125,7 +125,7 @@ STATUSES = {
     "another 503": [503],
 }
 # The returned statuses whose writes commit although a retry runs. "Which writes commit" has them in bold.
-REPEATS_WRITES = {"Transactional, Django": {401, 403}, "Django setting": {401, 403, 408, 425, 429, 503}}
+REPEATS_WRITES = {"Transactional, Django": {401, 403}, "`atomic_requests` mode": {401, 403, 408, 425, 429, 503}}
 
 
 def documented(heading: str) -> list[tuple[str, str, str]]:
@@ -189,7 +189,7 @@ def apply_notes(text: str, column: str, response: Response | None, ending: Endin
     status, has_returned = response.status, ending is Ending.RETURNED
     if column == "Resumable" and has_progress and status >= 300 and status not in (302, 303):
         return "Runs"  # Note 3
-    if column == "Django setting" and has_returned and status >= 500 and not response.headers:
+    if column == "`atomic_requests` mode" and has_returned and status >= 500 and not response.headers:
         return "Replay"  # Note 5
     if text == "Runs" and has_returned and status in REPEATS_WRITES.get(column, ()):
         return "Runs, and the writes repeat"

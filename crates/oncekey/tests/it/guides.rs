@@ -151,7 +151,7 @@ fn once_for_webhooks(pool: PgPool) -> Once<PgPool> {
 }
 
 async fn webhook(State(once): State<Once<PgPool>>, headers: HeaderMap, body: Bytes) -> Result<(), ApiError> {
-    verify_signature(&headers, &body)?; // Do this first, or a stranger could use up an event's ID.
+    verify_signature(&headers, &body)?; // Do this first, or a forged event could suppress the real one.
     let event: Event = serde_json::from_slice(&body)?;
     // Name the sender and this handler, and also the tenant if you have several.
     let scope = ("shop", "count-sales");
@@ -202,15 +202,21 @@ mod readme {
     use axum::{Extension, Json, extract::State, http::StatusCode, response::Response};
     use oncekey::{Once, axum::Idempotent};
 
+    // At startup: `let once = Once::new(pool); once.install().await?;`
     async fn create_order(
-        Extension(user_id): Extension<i64>, // from your authentication
-        State(once): State<Once<sqlx::PgPool>>, // `Once::new(pool)`, after `once.install().await?`
+        Extension(user_id): Extension<i64>, // the scope, from your authentication
+        State(once): State<Once<sqlx::PgPool>>,
         request: Idempotent<Json<String>>,
     ) -> Response {
         request.run(&once, user_id, async |tx, Json(item)| {
-            let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id").bind(item);
-            let id: i64 = insert.fetch_one(tx).await.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
-            Ok::<_, StatusCode>((StatusCode::CREATED, Json(id))) // oncekey commits the row together with this response.
+            let sql = "INSERT INTO orders (item) VALUES ($1) RETURNING id";
+            let id: i64 = sqlx::query_scalar(sql)
+                .bind(item)
+                .fetch_one(tx)
+                .await
+                .map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+            // oncekey commits the row together with this response.
+            Ok::<_, StatusCode>((StatusCode::CREATED, Json(id)))
         }).await
     }
 

@@ -123,7 +123,7 @@ async fn chromium_checkout_places_one_order() {
           const results = await Promise.all(amount === 1 ? [tab(), tab()] : [tab()]);
           return orderId(results.find((result) => result.outcome === 'refused') ?? results[0]);
         }";
-    let checkout = docs::example("clients/write-a-client", "Choose a key for a checkout", "js");
+    let checkout = docs::example("clients/checkout", "From JavaScript", "js");
     let source = format!("{}{checkout}{CALLER}", FETCH.example());
     // On a transactional route, the other tab could take the key when the declined attempt rolls back.
     let (client, page, api) =

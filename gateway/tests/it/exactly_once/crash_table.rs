@@ -121,12 +121,13 @@ async fn rust_library_places_each_order_once() {
 
 #[tokio::test]
 async fn transactional_python_route_places_each_order_once() {
-    assert_row("Python package, transactional route", Example::FastApi, Front::Nothing).await;
+    assert_row("Python package, as above", Example::FastApi, Front::Nothing).await;
 }
 
 #[tokio::test]
 async fn gateway_with_a_shared_transaction_places_each_order_once() {
-    assert_row("Gateway, shared transaction", Example::FastApi, Front::TransactionalGateway).await;
+    let setup = "Gateway, with [one SQL call](docs/gateway/exactly-once.md) in your handler";
+    assert_row(setup, Example::FastApi, Front::TransactionalGateway).await;
 }
 
 #[tokio::test]
@@ -136,5 +137,5 @@ async fn at_most_once_python_route_blocks_the_keys() {
 
 #[tokio::test]
 async fn gateway_without_a_shared_transaction_blocks_the_keys() {
-    assert_row("Gateway, no shared transaction", Example::UnprotectedFastApi, Front::Gateway).await;
+    assert_row("Gateway, with an unchanged handler", Example::UnprotectedFastApi, Front::Gateway).await;
 }
