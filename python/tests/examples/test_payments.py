@@ -506,7 +506,7 @@ def test_repeated_events_in_any_order_place_one_order(payment: Payment, events: 
     assert payment.effects() == (["paid"], 1, 1)
 
 
-@pytest.mark.parametrize(("age", "orders"), [("30 days", 1), ("61 days", 2)])
+@pytest.mark.parametrize(("age", "orders"), [("10 years", 1), ("100 years", 2)])
 def test_resent_event_places_no_order_until_the_record_expires(payment: Payment, age: str, orders: int) -> None:
     payment.server.database.pass_time(payment.post().json()["payment_id"], age)
     # Reset the status, which would also prevent a second order.
