@@ -205,9 +205,9 @@ class _OnceCall(TransactionalCall):
         if self._is_joined and not self._join:
             raise TransactionError(
                 f"`{self._name}` commits its own transaction, but one is already open. Commit the open transaction "
-                "first, or pass an engine, a sessionmaker or a pool. To run inside the open transaction and commit "
-                "with it, pass join=True. In SQLAlchemy, reading an attribute such as `user.id` after a commit opens "
-                "the next transaction."
+                "first, or pass an engine, a sessionmaker or a pool. To run inside the open transaction, pass "
+                "join=True and commit that transaction yourself afterwards. In SQLAlchemy, reading an attribute such "
+                "as `user.id` after a commit opens the next transaction."
             )
         await connection.begin(nested=True)
 
