@@ -69,6 +69,10 @@ def test_health_checks_start_nothing_under_uwsgi_with_an_agents_thread(database:
 @pytest.mark.parametrize("environment", [{}, {"WARM_UP": "GET"}, {"WARM_UP": "POST"}, {"AGENT": "1"}], ids=str)
 def test_uwsgi_replaces_its_workers(database: Database, environment: dict[str, str], threads: int) -> None:
     arguments = [f"--threads={threads}", "--max-requests=20", "--min-worker-lifetime=1"]
+    if environment.get("WARM_UP") == "POST":
+        # Make uWSGI take the GIL before it forks. A protected warm-up, which the guide forbids, leaves oncekey's
+        # threads running in the master. If one of them held the GIL during a fork, the worker would deadlock.
+        arguments.append("--py-call-uwsgi-fork-hooks")
     with start_uwsgi(database, *arguments, **environment) as server:
         workers = set()
 
