@@ -45,7 +45,7 @@ pub(crate) const UNPREPARED: Protection =
 pub(crate) const DUPLICATE_HANDLING: [Protection; 3] = [
     Protection { name: "Handwritten table that waits", keys: TRANSACTIONAL, compared_with: None },
     Protection {
-        name: "Handwritten table that answers 409",
+        name: "Handwritten table that returns 409",
         keys: "handwritten-try-lock",
         compared_with: Some(TRANSACTIONAL),
     },

@@ -33,7 +33,7 @@ const WARM_UP: u64 = 50;
 /// Measures throughput and memory, over loopback and over a slower link.
 pub(crate) async fn throughput(config: Config) -> Result<Report> {
     let (program, config) = (axum::build()?, Config { clients: CLIENTS, ..config });
-    let mut text = format!("{} Each share is that of the same driver's handwritten table.\n", config.method());
+    let mut text = format!("{} Shares are relative to the same driver's handwritten table.\n", config.method());
     for delay in [None, Some(LINK_DELAY)] {
         text += &compare(&program, config, delay).await?;
     }
@@ -99,7 +99,7 @@ async fn time_round_trips(address: SocketAddr) -> Result<Vec<Duration>> {
 pub(crate) async fn instructions(quick: bool) -> Result<Report> {
     let program = axum::build()?;
     let counted = if quick { 20 } else { 300 };
-    let mut text = "These are PostgreSQL's instructions in thousands, including the order's, on a warm connection.\n\n\
+    let mut text = "PostgreSQL's instructions on a warm connection, in thousands, including the handler's insert.\n\n\
         | Protection | New key | Replay |\n|---|---:|---:|\n"
         .to_owned();
     for Protection { name, keys, .. } in DRIVERS.into_iter().chain([UNPREPARED]) {

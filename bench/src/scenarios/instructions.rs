@@ -117,7 +117,7 @@ async fn count_shapes(gateway: &Path, upstream: &Server, quick: bool, regression
 
     let kib = if quick { 2 } else { 12 };
     let mut text = format!(
-        "\nEach row below is one request. Its bytes are counted as sent or decoded, whichever is more.\n\n\
+        "\nEach row below is one request. Its size is measured before or after decompression, whichever is larger.\n\n\
          | Shape | Instructions at {kib} KiB | At {} KiB | Growth | Most per byte |\n|---|---:|---:|---:|---:|\n",
         4 * kib
     );

@@ -27,8 +27,9 @@ const ONCEKEY_TABLE: Table = (
 pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
     let (records, requests) = if quick { (2000, 200) } else { (1_000_000, 10_000) };
     let mut text = format!(
-        "The table starts with {} copies of real records. The WAL is that of the {} requests after a checkpoint, \
-         and includes an application's order.\n\n| Protection | Bytes per record | WAL bytes per request |\n|---|---:|---:|\n",
+        "The table starts with {} copies of real records. The WAL is measured over the first {} requests after a \
+         checkpoint, and includes the row that each handler inserts.\n\n\
+         | Protection | Bytes per record | WAL bytes per request |\n|---|---:|---:|\n",
         integer(records as f64),
         integer(requests as f64),
     );

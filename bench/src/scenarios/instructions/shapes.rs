@@ -35,18 +35,18 @@ const DYNAMIC_BLOCKS: &[u8] =
 type Shape = fn(usize) -> Sample;
 
 pub(super) const SHAPES: [(&str, Shape); 18] = [
-    ("Honest JSON", |size| Sample::new("/", JSON, format!("[{}]", join(size, ",", |_| ORDER.to_owned())))),
-    ("Honest form", |size| Sample::new("/", FORM, join(size, "&", |n| format!("item{n}=a+book")))),
+    ("Typical JSON", |size| Sample::new("/", JSON, format!("[{}]", join(size, ",", |_| ORDER.to_owned())))),
+    ("Typical form", |size| Sample::new("/", FORM, join(size, "&", |n| format!("item{n}=a+book")))),
     ("Form with a long name", |size| Sample::new("/", FORM, form_with_long_name(size))),
     ("The same, gzipped", |size| Sample::encoded(FORM, "gzip", gzip(form_with_long_name(size).as_bytes()), size)),
     ("The same, as a query", |size| Sample::new(&format!("/?{}", form_with_long_name(size)), FORM, "")),
-    ("Form of unsorted digits", |size| Sample::new("/", FORM, join(size, "&", |n| (shuffle(n) % 10).to_string()))),
+    ("Form of unsorted names", |size| Sample::new("/", FORM, join(size, "&", |n| (shuffle(n) % 10).to_string()))),
     ("Multipart with a long name", |size| Sample::new("/", MULTIPART, multipart_with_long_name(size))),
     ("Empty deflate blocks", |size| Sample::encoded(JSON, "deflate", deflate_after(FIXED_BLOCKS, size, b"{}"), 2)),
-    ("The same, with own codes", |size| {
+    ("The same, with dynamic Huffman codes", |size| {
         Sample::encoded(JSON, "deflate", deflate_after(DYNAMIC_BLOCKS, size, b"{}"), 2)
     }),
-    ("The same, under four codings", stacked_codings),
+    ("Empty blocks, compressed four times", stacked_codings),
     ("JSON-RPC batch with a long media type", |size| Sample::new("/rpc", &"x".repeat(size / 2), zeros(size / 2))),
     ("JSON-RPC with a long `id`", |size| Sample::new("/rpc", JSON, format!(r#"{{"id":{}}}"#, zeros(size)))),
     ("JSON of open brackets", |size| Sample::new("/", JSON, "[".repeat(size))),

@@ -50,7 +50,7 @@ const CRASH: &str = "kill_after_commit";
 
 const RESEND: &str = "The connection drops, and the resend gets 401";
 const RESTART: &str = "The client restarts with an expired token";
-const FORBIDDEN: &str = "The handler answers 403";
+const FORBIDDEN: &str = "The handler returns 403";
 
 const FAULTS: &[Fault] = &[
     fault("None", &[], &[]),
@@ -66,9 +66,9 @@ const FAULTS: &[Fault] = &[
     fault("The card is declined", &[], &["402"]),
     fault("The card is declined, and the client restarts", &[Held], &["402"]),
     fault(FORBIDDEN, &[], &["403"]),
-    fault("The handler answers 429", &[], &["429"]),
+    fault("The handler returns 429", &[], &["429"]),
     fault("The handler raises an exception", &[], &["exception"]),
-    fault("The handler raises, and then answers 404", &[], &["exception", "404", "404"]),
+    fault("The handler raises, and then returns 404", &[], &["exception", "404", "404"]),
     fault("The server is killed after the commit", &[], &[CRASH]),
 ];
 
