@@ -102,9 +102,9 @@ def once(
     key. oncekey does not retry the function, so your code must call `once` again, for example when a queue redelivers
     the message after an error or a crash.
 
-    `scope` names the kind of work. If two tenants or accounts can have the same key, include the tenant or account, as
-    in `(tenant, "billing")`. `key` is an ID, or any non-empty text or bytes. Only the scope and the key identify the
-    call, so calling a different function with the same scope and key counts as a duplicate.
+    Here, `scope` names the kind of work instead of a caller. If two tenants or accounts can have the same key, include
+    the tenant or account, as in `(tenant, "billing")`. `key` is an ID, or any non-empty text or bytes. Only the scope
+    and the key identify the call, so calling a different function with the same scope and key counts as a duplicate.
 
     oncekey forgets a key after `ttl`, so set `ttl` longer than your queue can keep redelivering a message. The ID of an
     order or a payment can arrive again at any time, so give such a key the maximum `ttl` of 36,000 days. Inside a

@@ -127,9 +127,10 @@ def resolve(
     refunded payment and place an unpaid order.
 
     On a resumable route, a retry after `failed` starts a new operation, which repeats every step and gets new derived
-    keys. Undo the earlier steps and payments before you choose `failed`, but only after `retry_window` has passed.
-    Until then, a retry could skip a step that you have undone, such as a debit, and still do the remaining work. To act
-    sooner, resolve the operation as `completed` with a 4xx, and undo its work only if that call returns True.
+    keys. So wait until `retry_window` has passed, undo the earlier steps and payments, and only then choose `failed`.
+    Within that window, a retry could skip a step that you have undone, such as a debit, and still do the remaining
+    work. To act sooner, resolve the operation as `completed` with a 4xx, and undo its work only if that call returns
+    True.
 
     Returns False if the operation has expired, received another outcome or started another attempt since it was listed.
 
