@@ -25,7 +25,8 @@ async def run_report(context: JobContext, report_id: str) -> None:
     if report.status != "pending":
         return
 
-    # Both endings have the same key, so only the first one commits. `payload=None` lets their arguments differ.
+    # Success and failure use the same key, so only the first of them commits. `payload=None` stops oncekey from
+    # comparing their arguments, which differ.
     if context.job.attempts < MAX_ATTEMPTS:
         content = await write_report(report.topic)  # Slow, so it runs outside the transaction.
         await oncekey.aonce(new_session, save_result, report.id, content, scope="report", key=report.id, payload=None)

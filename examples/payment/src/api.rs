@@ -37,8 +37,8 @@ async fn pay(State(app): State<App>, headers: HeaderMap, request: Idempotent<Jso
             },
             async |id| {
                 let payment = app.payments.finish(id).await?;
-                // Declare a decline as final. Otherwise oncekey would not replay the 402, and the client could not
-                // learn that it is safe to try another card.
+                // Mark a decline as final, so that oncekey replays the 402. A client may try another card with a new
+                // key only after a replayed 4xx.
                 let outcome = (payment.status == Status::Declined).then_some([("Oncekey-Outcome", "completed")]);
                 Ok((outcome, respond(payment, StatusCode::CREATED)))
             },

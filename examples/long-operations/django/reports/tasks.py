@@ -22,7 +22,8 @@ def run_report(context: JobContext, report_id: str) -> None:
     if report.status != Report.Status.PENDING:
         return
 
-    # Both endings have the same key, so only the first one commits. `payload=None` lets their arguments differ.
+    # Success and failure use the same key, so only the first of them commits. `payload=None` stops oncekey from
+    # comparing their arguments, which differ.
     if context.job.attempts < MAX_ATTEMPTS:
         content = write_report(report.topic)  # Slow, so it runs outside the transaction.
         oncekey.once(connection, save_result, report.id, content, scope="report", key=report.id, payload=None)
