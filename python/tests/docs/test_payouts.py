@@ -6,6 +6,7 @@ from contextlib import nullcontext
 from io import BytesIO
 
 import pytest
+import starlette
 
 from tests.support.harness import in_background, is_replay
 from tests.support.payouts import PAYOUT_JOBS, Shop
@@ -15,6 +16,8 @@ PAID = (["paid"], 10, 10)
 REFUNDED = (["refunded"], 0, 0)
 PAID_AND_REFUNDED = (["refunded"], 0, 10)
 PAID_BUT_PENDING = (["pending"], 10, 10)
+
+STARLETTE_VERSION = tuple(map(int, starlette.__version__.split(".")[:2]))
 
 
 @pytest.fixture(scope="module", params=["Django", "FastAPI"])
@@ -139,6 +142,8 @@ def test_retry_that_parses_differently_is_only_a_replay(shop: Shop, forms: list[
         response = shop.server.client.post("/form", headers=headers | {"Idempotency-Key": key}, content=body)
         return is_replay(response.raise_for_status())
 
+    if not shop.is_django and forms == forms_with_two_charsets() and STARLETTE_VERSION >= (1, 11):
+        pytest.skip("this Starlette ignores a form's charset, so both requests parse alike")
     assert [post("key", *form) for form in forms] == [False, True]
     assert shop.finish() == PAID
     post("control", *forms[1])  # With a key of its own, the retry really asks for 9,000.
