@@ -30,7 +30,7 @@ use super::validate;
 const MAX_DRAIN_BYTES: u64 = 64 * 1024;
 
 /// Maximum time that draining may delay the response.
-const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Dispatches the requests of one connection. Each request is boxed so that it does not enlarge the
 /// futures that it passes through.
@@ -188,7 +188,7 @@ async fn drain_body(unread: Option<UnreadBody>, awaits_continue: bool) -> bool {
         }
         true
     };
-    Box::pin(tokio::time::timeout(SHUTDOWN_TIMEOUT, drain)).await.unwrap_or(false)
+    Box::pin(tokio::time::timeout(DRAIN_TIMEOUT, drain)).await.unwrap_or(false)
 }
 
 /// Converts a service error to a problem response. This only applies to requests without a key,
