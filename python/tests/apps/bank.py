@@ -11,10 +11,10 @@ class Declined(Exception):  # noqa: N818, because the guide uses this name
     pass
 
 
-def pay_out(iban: str, cents: int, *, idempotency_key: str, timeout: int, retries: int) -> None:
+def pay_out(iban: str, cents: int, *, idempotency_key: str, reference: str, timeout: int, retries: int) -> None:
     """Ignores `timeout`, so that a test can hold a call for as long as it needs."""
     assert retries == 0
-    response = _client.post("/", json={"iban": iban, "cents": cents, "key": idempotency_key})
+    response = _client.post("/", json={"iban": iban, "cents": cents, "key": idempotency_key, "reference": reference})
     if response.status_code == 402:
         raise Declined
     response.raise_for_status()

@@ -39,9 +39,26 @@ settings.configure(
 app = get_wsgi_application()
 
 
+class Customer(models.Model):
+    id = models.AutoField(primary_key=True)
+    is_closed = models.BooleanField()
+
+    class Meta:
+        db_table = "customers"
+
+
+class OpenWallets(models.Manager):
+    """Hides the wallets of closed accounts, which takes a join."""
+
+    def get_queryset(self) -> Any:
+        return super().get_queryset().filter(customer__is_closed=False)
+
+
 class Wallet(models.Model):
     id = models.AutoField(primary_key=True)
     cents = models.BigIntegerField()
+    customer = models.ForeignKey(Customer, models.PROTECT)
+    objects = OpenWallets()
 
     class Meta:
         db_table = "wallets"
@@ -54,6 +71,7 @@ Payout._meta.db_table = "payouts"  # noqa: SLF001, because `_meta` is public in 
 def install(request: Any) -> HttpResponse:
     call_command("migrate", "procrastinate")
     with connection.schema_editor() as editor:
+        editor.create_model(Customer)
         editor.create_model(Wallet)
         editor.create_model(Payout)
     return HttpResponse()
@@ -78,6 +96,7 @@ urlpatterns = [
     path("sellers", pay_three_sellers),
     path("report", lambda request: HttpResponse(report_old_payouts())),
     path("settle", settle),
+    path("return", lambda request: HttpResponse(return_payout(request.GET["payout_id"]))),
 ]
 
 if __name__ == "__main__":

@@ -1,19 +1,21 @@
 """The guide's payouts are never paid twice, and never both paid and refunded."""
 
 import gzip
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
+from functools import partial
 from io import BytesIO
 
 import pytest
 import starlette
 
 from tests.support.harness import in_background, is_replay
-from tests.support.payouts import PAYOUT_JOBS, Shop
+from tests.support.payouts import PAYOUT_JOBS, Call, Shop
 
 # The payouts' statuses, the wallet's net debit, and what the bank has paid.
 PAID = (["paid"], 10, 10)
 REFUNDED = (["refunded"], 0, 0)
+RETURNED = (["returned"], 0, 0)
 PAID_AND_REFUNDED = (["refunded"], 0, 10)
 PAID_BUT_PENDING = (["pending"], 10, 10)
 
@@ -44,8 +46,9 @@ def test_concurrent_duplicates_pay_once_and_only_the_owner_can_poll(shop: Shop) 
 
 def test_wallet_cannot_be_overdrawn_or_credited(shop: Shop) -> None:
     assert shop.withdraw(-10).is_client_error
-    requests = [in_background(shop.withdraw, 6000, key) for key in "abcd"]
-    assert sorted(request.result().status_code for request in requests) == [202, 400, 400, 400]
+    assert shop.withdraw(-10, "unvalidated", "/sellers").is_server_error
+    responses = shop.race("wallets", *(partial(shop.withdraw, 6000, key) for key in "abcd"))
+    assert [response.status_code for response in responses] == [202, 400, 400, 400]
     assert shop.finish() == (["paid"], 6000, 6000)
 
 
@@ -180,3 +183,87 @@ def test_job_logs_an_error_if_the_operator_has_not_waited_for_its_last_call(shop
     shop.bank.pay(call).confirm()
     assert shop.finish() == PAID_AND_REFUNDED
     assert f"payout {payout_id} was both paid and refunded" in shop.worker_log.read_text()
+
+
+@pytest.mark.parametrize("refunder", ["job", "operator", "webhook"])
+def test_wallet_that_was_closed_after_the_withdrawal_is_credited(shop: Shop, refunder: str) -> None:
+    payout_id = shop.withdraw().json()["id"]
+    call = shop.next_call()
+    shop.execute("UPDATE customers SET is_closed = true")
+    assert shop.withdraw(key="closed").status_code == 400
+    if refunder == "job":
+        call.decline()
+    elif refunder == "operator":
+        shop.pass_time("24 hours")
+        call.time_out()
+        assert shop.settle(payout_id, was_paid=False)
+    else:
+        shop.bank.fail(shop.bank.pay(call)).confirm()
+        shop.report_failure(call)
+    assert shop.finish() == (RETURNED if refunder == "webhook" else REFUNDED)
+
+
+def assert_returned_without_an_alarm(shop: Shop, call: Call) -> None:
+    assert shop.finish() == RETURNED
+    assert f"{call.key} was both paid and refunded" not in shop.worker_log.read_text()
+
+
+def test_late_failure_is_credited_once_however_often_it_is_reported(shop: Shop) -> None:
+    shop.withdraw()
+    call = shop.bank.pay(shop.next_call())
+    call.confirm()
+    assert shop.finish() == PAID
+    report = partial(shop.report_failure, shop.bank.fail(call))
+    shop.race("payouts", report, report)
+    report()
+    assert_returned_without_an_alarm(shop, call)
+
+
+@pytest.mark.parametrize("answer", [Call.confirm, Call.decline, Call.time_out])
+def test_failure_that_is_reported_before_the_calls_answer_ends_the_payout(
+    shop: Shop, answer: Callable[[Call], None]
+) -> None:
+    shop.withdraw()
+    call = shop.bank.fail(shop.bank.pay(shop.next_call()))
+    shop.report_failure(call)
+    shop.bank.keys.clear()  # The bank would now pay another call.
+    answer(call)
+    assert_returned_without_an_alarm(shop, call)
+
+
+@pytest.mark.parametrize("first", ["report", "job"])
+def test_failure_races_with_a_retried_job(shop: Shop, first: str) -> None:
+    shop.withdraw()
+    shop.bank.fail(shop.bank.pay(shop.next_call())).time_out()
+    retry = shop.bank.pay(shop.next_call())  # The bank remembers the key, and repeats its first answer.
+    actions = {"report": partial(shop.report_failure, retry), "job": retry.confirm}
+    shop.race("payouts", actions.pop(first), *actions.values())
+    assert_returned_without_an_alarm(shop, retry)
+
+
+@pytest.mark.parametrize("was_paid", [True, False], ids=["asked before the failure", "asked after the failure"])
+@pytest.mark.parametrize("first", ["report", "operator"])
+def test_failure_races_with_an_operator(shop: Shop, first: str, was_paid: bool) -> None:
+    payout_id = shop.withdraw().json()["id"]
+    call = shop.bank.fail(shop.bank.pay(shop.next_call()))
+    shop.pass_time("24 hours")
+    settle = partial(shop.settle, payout_id, was_paid=was_paid)
+    actions = {"report": partial(shop.report_failure, call), "operator": settle}
+    results = shop.race("payouts", actions.pop(first), *actions.values())
+    assert results == ([True, None] if first == "operator" else [None, False])
+    call.confirm()
+    assert_returned_without_an_alarm(shop, call)
+
+
+@pytest.mark.parametrize(("was_paid", "result"), [(False, REFUNDED), (True, (["paid"], 10, 0))])
+def test_operator_must_count_a_failed_transfer_as_unpaid_if_its_report_is_lost(
+    shop: Shop, was_paid: bool, result: object
+) -> None:
+    payout_id = shop.withdraw().json()["id"]
+    call = shop.bank.fail(shop.bank.pay(shop.next_call()))
+    shop.pass_time("24 hours")
+    call.time_out()
+    assert shop.settle(payout_id, was_paid=was_paid)
+    assert shop.finish() == result
+    shop.report_failure(call)  # Someone finds the failure on a statement.
+    assert shop.finish() == RETURNED

@@ -1,8 +1,11 @@
 """Runs the guide to payouts: its API, a real worker, and a bank whose every call the test answers by hand."""
 
 import json
+import os
+import re
+import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -13,7 +16,7 @@ from typing import Any
 import httpx
 
 from tests.support.docs import DOCS, JOBS, samples
-from tests.support.harness import PACKAGE, Database, Server, gunicorn, in_background, uvicorn, wait_until
+from tests.support.harness import APPS, PACKAGE, Database, Server, gunicorn, in_background, uvicorn, wait_until
 from tests.support.jobs import running
 
 BALANCE = 10_000
@@ -23,7 +26,7 @@ PAYOUT_JOBS = "procrastinate_jobs WHERE task_name = 'send_payout'"
 def guide_code(framework: str) -> str:
     """Returns all of the guide's samples for "Django" or "FastAPI", as one module."""
     page, position = DOCS / "python/payouts.md", ["Django", "FastAPI"].index(framework)
-    shared_sections = ("Alert on old pending payouts", "Settle a payout by hand")
+    shared_sections = ("A payout can fail later", "Alert on old pending payouts", "Settle a payout by hand")
     return "\n".join([*samples(page, framework), *(samples(page, heading)[position] for heading in shared_sections)])
 
 
@@ -34,6 +37,7 @@ class Call:
     iban: str
     cents: int
     key: str
+    reference: str
     status: Future[int] = field(default_factory=Future)
 
     def confirm(self) -> None:
@@ -58,6 +62,11 @@ class Bank(ThreadingHTTPServer):
         if call.key not in self.keys:
             self.keys.add(call.key)
             self.paid.append(call.cents)
+        return call
+
+    def fail(self, call: Call) -> Call:
+        """Takes back the money of a transfer that the bank has accepted. This does not report the failure."""
+        self.paid.remove(call.cents)
         return call
 
 
@@ -95,10 +104,19 @@ class Shop(ExitStack):
         self.server = self.enter_context(Server(self.database, command, self._environment, ready_path="/install"))
         self.server.client.headers["X-Wallet"] = "1"
         self._has_worker = False
+        if not self.is_django:
+            self._create_queue_tables()
+
+    def _create_queue_tables(self) -> None:
+        """Runs the command that the guide to jobs gives for FastAPI."""
+        (arguments,) = re.findall(r"`python (-m procrastinate .* schema .*?)`", JOBS.read_text())
+        command = [sys.executable, *arguments.replace("tasks.", "payouts_fastapi.").split()]
+        subprocess.run(command, cwd=APPS, env=os.environ | self._environment, check=True)
 
     def reset(self) -> None:
         self.execute("DELETE FROM payouts; DELETE FROM wallets; DELETE FROM oncekey.idempotency_keys")
-        self.execute(f"DELETE FROM {PAYOUT_JOBS}; INSERT INTO wallets VALUES (1, {BALANCE})")
+        self.execute("DELETE FROM customers; INSERT INTO customers VALUES (1, false)")
+        self.execute(f"DELETE FROM {PAYOUT_JOBS}; INSERT INTO wallets VALUES (1, {BALANCE}, 1)")
         self.bank.calls.clear()
         self.bank.paid.clear()
         if not self._has_worker:
@@ -140,6 +158,25 @@ class Shop(ExitStack):
 
     def settle(self, payout_id: str, *, was_paid: bool) -> bool:
         return self.server.client.post("/settle", params={"payout_id": payout_id, "was_paid": was_paid}).is_success
+
+    def report_failure(self, call: Call) -> None:
+        """Delivers the bank's webhook for a failed transfer."""
+        self.server.client.post("/return", params={"payout_id": call.reference}).raise_for_status()
+
+    def race(self, table: str, *actions: Callable[[], Any]) -> list[Any]:
+        """Starts each action once the earlier ones wait for the table's row, and then unlocks that row.
+
+        The actions thus all begin before any of them has changed the row, and the first one changes it first.
+        """
+        sessions = f"pg_stat_activity WHERE datname = current_database() AND strpos(query, '{table}') > 0"
+        waiting = f"{sessions} AND wait_event IN ('transactionid', 'tuple')"
+        started: list[Future[Any]] = []
+        with self.database.connect() as connection, connection.transaction():
+            connection.execute(f"SELECT FROM {table} FOR UPDATE")
+            for action in actions:
+                started.append(in_background(action))
+                wait_until("the action to wait for the row", lambda: self.database.count(waiting) == len(started))
+        return [action.result() for action in started]
 
     def pass_time(self, interval: str) -> None:
         self.execute(f"UPDATE payouts SET created_at = created_at - interval '{interval}'")
