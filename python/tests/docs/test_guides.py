@@ -64,7 +64,7 @@ NAMES = {
     **dict.fromkeys(["WalletRow", "current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "debit_wallet", "place_order", "save_order", "send_reminder"], "Any"),
     **dict.fromkeys(["ApiKey", "bank", "bearer", "graphql_view", "logger", "require_admin"], "Any"),
-    **dict.fromkeys(["IntegrityError", "grant_credits", "revoke_credits"], "Any"),
+    **dict.fromkeys(["IntegrityError", "grant_credits", "restore_credits", "revoke_credits"], "Any"),
     **dict.fromkeys(["bolt", "bolt_handler", "flask", "InvitationRow", "async_engine", "send_invitation"], "Any"),
     **dict.fromkeys(["bill", "mark_as_paid", "Base", "celery", "queue"], "Any"),
     **dict.fromkeys(["email_receipt", "take_receipt", "delete_receipt"], "Any"),

@@ -1,11 +1,14 @@
 """Runs the guide's handler for a payment that is reported in several events."""
 
 import re
+from collections.abc import Iterator
 from functools import partial
+from itertools import permutations
 from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
-from sqlalchemy import Connection, NullPool, create_engine, text
+from sqlalchemy import Connection, Engine, NullPool, create_engine, text
 
 import oncekey
 from tests.support.docs import DOCS, samples
@@ -63,3 +66,87 @@ def test_control_without_the_advice_books_wrongly(
     database: Database, advice: str, mistake: str, booked: tuple[int, int]
 ) -> None:
     assert deliver_each_event_twice(database, re.sub(advice, mistake, HANDLER)) == booked
+
+
+class Credits:
+    """Runs the handler for a customer whose balance cannot be negative. Each payment or refund is worth 100 credits."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self.names: dict[str, Any] = {"oncekey": oncekey, "engine": engine}
+        self.names["grant_credits"] = lambda db, payment_id: self.add(db, 100)
+        self.names["revoke_credits"] = lambda db, refund_id: -self.add(db, -100)
+        self.names["restore_credits"] = lambda db, refund_id, revoked: self.add(db, revoked)
+        exec(HANDLER, self.names)
+
+    @staticmethod
+    def add(db: Connection, amount: int) -> int:
+        """Changes the balance, and returns by how much."""
+        change: int = max(amount, -db.scalar(text("SELECT credits FROM balance FOR UPDATE")))
+        db.execute(text("UPDATE balance SET credits = credits + :change"), {"change": change})
+        return change
+
+    def balance(self, *, change: int = 0) -> Any:
+        with self.engine.begin() as db:
+            self.add(db, change)
+            return db.scalar(text("SELECT credits FROM balance"))
+
+    def deliver(self, kind: str, object_id: str, status: str = "succeeded") -> None:
+        self.names["handle_event"]({"type": kind, "data": {"object": {"id": object_id, "status": status}}})
+
+
+@pytest.fixture
+def customer(database: Database) -> Iterator[Credits]:
+    database.execute("CREATE TABLE balance AS SELECT 0 AS credits")
+    engine = create_engine(database.url("postgresql+psycopg"))
+    yield Credits(engine)
+    engine.dispose()
+
+
+@pytest.mark.parametrize("balance", [130, 30, 0])
+@pytest.mark.parametrize("failure", [("refund.failed", "failed"), ("refund.updated", "canceled")])
+def test_failed_refund_restores_what_was_revoked_in_any_order(
+    customer: Credits, failure: tuple[str, str], balance: int
+) -> None:
+    customer.balance(change=balance)
+    for events in permutations([("refund.created", "succeeded"), ("refund.updated", "succeeded"), failure]):
+        refund_id, has_failed = unique(), False
+        for kind, status in events * 2:
+            customer.deliver(kind, refund_id, status)
+            has_failed |= status != "succeeded"
+            assert customer.balance() == (balance if has_failed else max(balance - 100, 0)), events
+
+
+@pytest.mark.parametrize(("has_succeeded", "balance"), [(True, 0), (False, 30)])
+def test_crash_while_restoring_revokes_nothing_and_is_repaired_by_the_redelivery(
+    customer: Credits, has_succeeded: bool, balance: int
+) -> None:
+    customer.balance(change=30)
+    customer.deliver("refund.created", "re_1", "succeeded" if has_succeeded else "pending")
+    with patch.dict(customer.names, restore_credits=Mock(side_effect=ConnectionError)), pytest.raises(ConnectionError):
+        customer.deliver("refund.failed", "re_1", "failed")
+    assert customer.balance() == balance
+    customer.deliver("refund.failed", "re_1", "failed")
+    assert customer.balance() == 30
+
+
+@pytest.mark.parametrize(("keeps_check", "balance"), [(True, 200), (False, 400)])
+def test_old_check_covers_earlier_events_and_a_rolling_deployment(
+    customer: Credits, keeps_check: bool, balance: int
+) -> None:
+    def grant_unless_processed(db: Connection, payment_id: str) -> None:
+        if db.execute(text("INSERT INTO taken VALUES (:id) ON CONFLICT DO NOTHING"), {"id": payment_id}).rowcount:
+            customer.add(db, 100)
+
+    def old_worker(payment_id: str) -> None:
+        with customer.engine.begin() as db:
+            grant_unless_processed(db, payment_id)
+
+    if keeps_check:
+        customer.names["grant_credits"] = grant_unless_processed
+    new_worker = partial(customer.deliver, "payment_intent.succeeded")
+    for first, second in [(old_worker, new_worker), (new_worker, old_worker)]:
+        payment_id = unique()
+        first(payment_id)
+        second(payment_id)
+    assert customer.balance() == balance
