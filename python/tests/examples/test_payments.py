@@ -104,6 +104,8 @@ class Provider:
         await interruption.wait()
         if interruption.loses_response:
             await stripe_error(504)(scope, receive, send)
+        elif interruption.is_before:
+            await self.module["app"](scope, receive, send)
         else:
             for message in messages:
                 await send(message)
@@ -558,10 +560,12 @@ def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment:
     assert (payment.effects(), payment.provider.calls) == ((["pending"], 1, 0), 1)
 
 
-def close_abandoned_checkouts(server: Server, provider: Provider) -> None:
+def close_abandoned_checkouts(server: Server, provider: Provider, *, waits: bool = True) -> None:
+    """Runs the example's task. As a negative control, `waits=False` makes it close recent checkouts too."""
     environment = {"DATABASE_URL": server.database.url(), "PROVIDER_URL": provider.url, "PYTHONPATH": str(PACKAGE)}
-    task = [sys.executable, EXAMPLES / "fastapi/close_abandoned.py"]
-    subprocess.run(task, env=os.environ | environment, check=True, timeout=TIMEOUT)
+    code = (EXAMPLES / "fastapi/close_abandoned.py").read_text()
+    task = [sys.executable, "-c", code if waits else code.replace(" - RETRY_WINDOW - REQUEST_TIMEOUT", "")]
+    subprocess.run(task, cwd=EXAMPLES / "fastapi", env=os.environ | environment, check=True, timeout=TIMEOUT)
 
 
 @pytest.mark.parametrize("has_saved_again", [False, True])
@@ -609,6 +613,17 @@ def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: 
     assert [problem(kept.post()) for kept in (charged, recent)] == [(504, "outcome-unknown")] * 2
     statuses = [intent["status"] for each in (waiting, charged, recent) for intent in each.intents()]
     assert statuses == ["canceled", "succeeded", "requires_action"]
+
+
+@pytest.mark.parametrize(("waits", "status"), [(True, 201), (False, 402)])
+def test_task_must_wait_for_an_attempt_that_is_still_running(payment: Payment, waits: bool, status: int) -> None:
+    with payment.provider.interrupt(is_before=True, loses_response=False) as wait_for_call:
+        request = in_background(payment.post)
+        wait_for_call()
+        payment.server.database.pass_time(payment.key, PAST_THE_LEASE)
+        close_abandoned_checkouts(payment.server, payment.provider, waits=waits)
+    request.result()
+    assert (payment.post().status_code, len(payment.charges())) == (status, 1)
 
 
 def test_checker_sees_the_second_charge_of_a_provider_without_keys(payment: Payment) -> None:
