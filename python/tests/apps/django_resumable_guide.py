@@ -2,6 +2,7 @@
 # ruff: noqa: PT009, because a plain `assert` shows no values outside pytest
 
 import os
+from contextlib import closing
 from datetime import timedelta
 from textwrap import indent
 from typing import Any
@@ -10,8 +11,9 @@ from uuid import uuid4
 
 import django
 from django.conf import settings
+from django.core.exceptions import BadRequest
 from django.core.management import call_command
-from django.db import connection, models
+from django.db import connection, models, transaction
 from django.http import JsonResponse
 from django.shortcuts import redirect
 from django.test import Client
@@ -19,7 +21,8 @@ from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
 
 from tests.support.docs import DOCS, samples
-from tests.support.harness import Database
+from tests.support.faults import holding
+from tests.support.harness import Database, in_background
 
 url = conninfo_to_dict(os.environ["DATABASE_URL"])
 database = Database(url["dbname"], f"{url['host']}:{url['port']}")
@@ -48,6 +51,7 @@ from django.contrib.auth.models import User  # noqa: E402
 PAGE = DOCS / "python/resumable.md"
 (PATTERN,) = samples(PAGE, "The pattern")
 FIRST_STEP, CHARGE = (line for line in PATTERN.splitlines(True) if line.startswith(("    order = op", "    charge_id")))
+(DEBIT,) = samples(PAGE, "Take whatever you check")
 urlpatterns: list[Any] = []
 
 
@@ -68,6 +72,14 @@ class Order(models.Model):
     items = models.JSONField()
     cents = models.IntegerField()
     status = models.TextField(default="pending")
+
+
+class Wallet(models.Model):
+    user = models.OneToOneField(User, models.CASCADE)
+    cents = models.IntegerField()
+
+    class Meta:
+        db_table = "wallets"
 
 
 class Provider:
@@ -97,7 +109,7 @@ class Provider:
 class Checkout:
     """A new customer with 100 cents in the cart, and the pattern's view with `old` replaced by `new`."""
 
-    def __init__(self, old: str = "", new: str = "") -> None:
+    def __init__(self, old: str = "", new: str = "", **names: Any) -> None:
         assert old in PATTERN
         self.key, self.provider = uuid4().hex, Provider()
         self.user = User.objects.create(username=self.key)
@@ -108,7 +120,7 @@ class Checkout:
             status="paid"
         )
         self.names["cancel_order"] = lambda db, pk: Order.objects.filter(pk=pk).update(status="cancelled")
-        self.names |= {"__name__": __name__, "charge_id": None}
+        self.names |= {"__name__": __name__, "charge_id": None, **names}
         exec(PATTERN.replace(old, new), self.names)
         urlpatterns.append(path(self.key, self.names["checkout"]))
         self.client = Client(raise_request_exception=False, HTTP_IDEMPOTENCY_KEY=self.key)
@@ -124,6 +136,35 @@ class Checkout:
     def finish(self) -> tuple[int, list[str], list[int]]:
         """Sends a last request. Returns its status, the statuses of the orders, and what the provider has executed."""
         return self.post(), [order.status for order in self.user.order_set.all()], self.provider.executed
+
+
+class WalletCheckout(Checkout):
+    """A checkout of 9,000 cents, whose `save_order` also passes that amount to `debit`. The wallet holds as much."""
+
+    def __init__(self, debit: str = DEBIT, charge: str = CHARGE) -> None:
+        super().__init__(CHARGE, charge)
+        self.fill_cart(9000)
+        Wallet.objects.create(user=self.user, cents=9000)
+        self.names |= {"Wallet": Wallet, "save_cart": self.names["save_order"], "save_order": self.save_order}
+        self.names["cancel_order"] = lambda db, pk: self.credit(Order.objects.get(pk=pk).cents)
+        exec(debit, self.names)
+
+    def save_order(self, db: object, request: Any) -> Any:
+        order = self.names["save_cart"](db, request)
+        self.names["debit_wallet"](request.user, order["cents"])
+        return order
+
+    def credit(self, cents: int) -> None:
+        Wallet.objects.filter(user=self.user).update(cents=models.F("cents") + cents)
+
+    def spend(self, cents: int) -> int:
+        """Places another order with a new key, and returns the status."""
+        self.fill_cart(cents)
+        self.provider.fault = None
+        return self.client.post(f"/{self.key}", {"card": "visa"}, HTTP_IDEMPOTENCY_KEY=uuid4().hex).status_code
+
+    def balance(self) -> int:
+        return Wallet.objects.get(user=self.user).cents
 
 
 def wrong_and_right(heading: str, replaced: str, setup: str = "") -> list[Checkout]:
@@ -142,6 +183,49 @@ class Rules(TestCase):
         wrong, right = wrong_and_right("Make every check in the first step", FIRST_STEP)
         assert wrong.post("lost response") == right.post("lost response") == 500
         self.assertEqual([wrong.finish(), right.finish()], [(302, ["pending"], [100]), (201, ["paid"], [100])])
+
+    def test_balance_that_is_only_checked_can_be_spent_before_the_retry(self) -> None:
+        wrong, right = WalletCheckout(DEBIT.replace("wallet.save()", "")), WalletCheckout()
+        wrong.names["mark_as_paid"] = lambda db, pk, _: wrong.credit(-Order.objects.get(pk=pk).cents)
+        results = [(each.post("down"), each.spend(8999), each.post(), each.balance()) for each in (wrong, right)]
+        self.assertEqual(results, [(500, 201, 201, -8999), (500, 400, 201, 0)])
+        self.assertEqual([wrong.provider.executed, right.provider.executed], [[8999, 9000], [9000]])
+
+    def test_debit_without_the_lock_spends_a_balance_twice(self) -> None:
+        def debit_and_disconnect(checkout: Checkout) -> None:
+            with closing(connection), transaction.atomic():
+                checkout.names["debit_wallet"](checkout.user, 9000)
+
+        for debit, succeeds in [(DEBIT.replace(".select_for_update(no_key=True)", ""), True), (DEBIT, False)]:
+            checkout = WalletCheckout(debit)
+            with holding(database, "UPDATE wallets SET cents = 0") as wait_until_blocked:
+                second = in_background(debit_and_disconnect, checkout)
+                wait_until_blocked()
+            self.assertIsInstance(second.exception(), type(None) if succeeds else BadRequest)
+
+    def test_balance_is_restored_once_after_a_decline_and_never_after_a_timeout(self) -> None:
+        _, charge = samples(PAGE, "Compensate in the step that calls the provider")
+        declined = WalletCheckout(charge=indent(charge, "    "))
+        del declined.names["JsonResponse"]  # The view now crashes after the cancellation.
+        assert declined.post("declines") == 500
+        declined.names["JsonResponse"] = JsonResponse
+        self.assertEqual((declined.post("declines"), declined.balance()), (402, 9000))
+
+        codes = [charge.replace("provider.Declined", "OSError"), charge]  # `OSError` includes timeouts.
+        wrong, right = (WalletCheckout(charge=indent(code, "    ")) for code in codes)
+        results = [(each.post("lost response"), each.balance(), each.provider.executed) for each in (wrong, right)]
+        self.assertEqual(results, [(402, 9000, [9000]), (500, 0, [9000])])
+
+    def test_access_check_below_the_decorator_is_skipped_by_a_replay(self) -> None:
+        def require_staff(view: Any) -> Any:
+            return lambda request: view(request) if request.user.is_staff else JsonResponse({}, status=403)
+
+        for position, status in [("def checkout", 201), ("@idempotent", 403)]:
+            checkout = Checkout(position, f"@require_staff\n{position}", require_staff=require_staff)
+            User.objects.filter(pk=checkout.user.pk).update(is_staff=True)
+            assert checkout.post() == 201
+            User.objects.filter(pk=checkout.user.pk).update(is_staff=False)
+            self.assertEqual(checkout.post(), status)
 
     def test_reading_the_cart_again_charges_another_amount(self) -> None:
         wrong, right = wrong_and_right("Use only the first step's result", FIRST_STEP + CHARGE)
@@ -183,4 +267,5 @@ call_command("migrate", verbosity=0)
 with connection.schema_editor() as editor:
     editor.create_model(Cart)
     editor.create_model(Order)
+    editor.create_model(Wallet)
 main()

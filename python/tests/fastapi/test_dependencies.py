@@ -69,6 +69,26 @@ def test_earlier_access_check_without_its_header_gets_no_replay(engine: Engine, 
     assert [(r.status_code, is_replay(r)) for r in responses] == [(422, False), (200, False), (422, False), (200, True)]
 
 
+@pytest.mark.parametrize(("is_listed_first", "retry"), [(True, (403, False)), (False, (200, True))])
+def test_revoked_caller_gets_a_resumable_replay_unless_the_check_is_listed_first(
+    engine: Engine, is_listed_first: bool, retry: tuple[int, bool]
+) -> None:
+    is_admin = True
+
+    def require_admin() -> None:
+        if not is_admin:
+            raise HTTPException(403)
+
+    app = protect(engine, unique)
+    dependencies = [Depends(require_admin), Depends(dependency(app, "resumable"))]
+    app.post("/orders", dependencies=dependencies if is_listed_first else dependencies[::-1])(unique)
+    with TestClient(app) as client:
+        assert client.post("/orders", headers=KEY).status_code == 200
+        is_admin = False
+        response = client.post("/orders", headers=KEY)
+    assert (response.status_code, is_replay(response)) == retry
+
+
 def test_later_dependencies_neither_repeat_nor_hide_the_replay(database: Database, engine: Engine, mode: str) -> None:
     def require_no_order() -> None:
         if database.entries("key"):
