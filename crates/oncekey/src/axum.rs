@@ -105,8 +105,12 @@ impl<T> Idempotent<T> {
     ///
     /// - `first` is like the closure of [`run`](Self::run), but returns a value instead of a response. oncekey stores
     ///   that value as JSON in the same transaction. A retry skips `first`, and passes the stored value to `second`.
+    /// - `first` must atomically take whatever it checks, such as a balance or stock. The customer could otherwise
+    ///   spend the same balance between two attempts. Restore what you took only once, in the transaction that records
+    ///   a definite decline or a cancellation, and never after a timeout.
     /// - `second` runs after that commit, while oncekey holds no connection. **It must be idempotent, even if an
-    ///   earlier attempt is still running.**
+    ///   earlier attempt is still running.** Deliver an order only in the transaction that changes its payment from
+    ///   pending to paid.
     /// - `second` must use only the stored value, and the rows that the value identifies. The customer's cart or the
     ///   request can change between attempts. If `second` read either, it could charge for one order and deliver
     ///   another.

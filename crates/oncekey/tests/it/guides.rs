@@ -196,6 +196,157 @@ async fn deadpool_with_a_timeout_answers_instead_of_hanging() -> Result<(), ApiE
     Ok(())
 }
 
+/// A payment with `run_then`, which spends a wallet's balance and delivers an order.
+mod payment {
+    use axum::Json;
+    use futures_util::future::join_all;
+    use http::StatusCode;
+    use oncekey::Once;
+    use sqlx::{PgConnection, PgPool};
+    use tokio::sync::Barrier;
+
+    use super::{ApiError, create_order, request};
+    use crate::fixture::{Driver as _, Shop};
+
+    #[derive(serde::Deserialize, serde::Serialize)]
+    struct Payment {
+        id: i64,
+        cents: i32,
+    }
+
+    async fn record_result(pool: &PgPool, payment: &Payment, status: &str, charge: Option<String>) -> sqlx::Result<()> {
+        let mut tx = pool.begin().await?;
+        let update = sqlx::query("UPDATE payments SET status = $2, charge = $3 WHERE id = $1 AND status = 'pending'");
+        // Only one attempt changes the row, even if several run concurrently.
+        if update.bind(payment.id).bind(status).bind(charge).execute(&mut *tx).await?.rows_affected() == 1 {
+            match status {
+                "paid" => deliver_order(&mut tx, payment).await?,
+                _ => restore_balance(&mut tx, payment).await?,
+            }
+        }
+        tx.commit().await
+    }
+
+    async fn deliver_order(tx: &mut PgConnection, _: &Payment) -> sqlx::Result<()> {
+        create_order(tx, "tea").await
+    }
+
+    async fn restore_balance(tx: &mut PgConnection, payment: &Payment) -> sqlx::Result<()> {
+        sqlx::query("UPDATE wallets SET credits = credits + $1").bind(payment.cents).execute(tx).await.map(drop)
+    }
+
+    #[derive(Clone, Copy, Debug, PartialEq)]
+    enum Mistake {
+        /// The first closure only checks the balance, and the second closure debits it.
+        OnlyChecks,
+        /// The second closure delivers the order or restores the balance even if the payment was no longer pending.
+        AlwaysWrites,
+    }
+
+    /// A shop whose only customer has a balance of 9,000.
+    struct Checkout {
+        shop: Shop,
+        pool: PgPool,
+        mistake: Option<Mistake>,
+    }
+
+    impl Checkout {
+        async fn open(mistake: Option<Mistake>) -> Self {
+            let (shop, _) = super::open().await;
+            let setup = "CREATE TABLE payments (id bigserial, status text DEFAULT 'pending', charge text);
+                UPDATE wallets SET credits = 9000";
+            shop.execute(setup).await;
+            Self { pool: PgPool::pool(&shop.url(), 4).await, shop, mistake }
+        }
+
+        /// Sends one attempt, and returns its status. `provider` gives the payment's status, or `None` for a timeout.
+        async fn pay(&self, key: &str, cents: i32, provider: impl Future<Output = Option<&'static str>>) -> u16 {
+            let once = Once::new(self.pool.clone()).duplicate_wait(oncekey_testkit::TEST_TIMEOUT);
+            let run = Box::pin(request(key).await.run_then(
+                &once,
+                7,
+                async |tx, _| self.save(tx, cents).await,
+                async |payment| {
+                    let status = provider.await.ok_or(ApiError(StatusCode::GATEWAY_TIMEOUT))?;
+                    self.record(&payment, status).await?;
+                    Ok(Json(status))
+                },
+            ));
+            run.await.status().as_u16()
+        }
+
+        async fn save(&self, tx: &mut PgConnection, cents: i32) -> Result<Payment, ApiError> {
+            let check = match self.mistake {
+                Some(Mistake::OnlyChecks) => "SELECT 1 FROM wallets WHERE credits >= $1",
+                _ => "UPDATE wallets SET credits = credits - $1 WHERE credits >= $1 RETURNING 1",
+            };
+            let wallet = sqlx::query(check).bind(cents).fetch_optional(&mut *tx).await?;
+            wallet.ok_or(ApiError(StatusCode::BAD_REQUEST))?;
+            let id = sqlx::query_scalar("INSERT INTO payments DEFAULT VALUES RETURNING id").fetch_one(tx).await?;
+            Ok(Payment { id, cents })
+        }
+
+        async fn record(&self, payment: &Payment, status: &str) -> sqlx::Result<()> {
+            if self.mistake == Some(Mistake::AlwaysWrites) {
+                let mut db = self.pool.acquire().await?;
+                return match status {
+                    "paid" => deliver_order(&mut db, payment).await,
+                    _ => restore_balance(&mut db, payment).await,
+                };
+            }
+            if self.mistake == Some(Mistake::OnlyChecks) {
+                self.shop.execute(&format!("UPDATE wallets SET credits = credits - {}", payment.cents)).await;
+            }
+            record_result(&self.pool, payment, status, None).await
+        }
+
+        async fn orders_and_balance(&self) -> (i64, i32) {
+            let select = sqlx::query_as("SELECT (SELECT count(*) FROM orders), credits FROM wallets");
+            select.fetch_one(&self.pool).await.unwrap()
+        }
+    }
+
+    #[tokio::test]
+    async fn balance_that_the_first_closure_takes_cannot_be_spent_before_the_retry() {
+        for (mistake, other_status, expected) in [(Some(Mistake::OnlyChecks), 200, (2, -8999)), (None, 400, (1, 0))] {
+            let checkout = Checkout::open(mistake).await;
+            assert_eq!(checkout.pay("first", 9000, async { None }).await, 504);
+            assert_eq!(checkout.pay("other", 8999, async { Some("paid") }).await, other_status, "{mistake:?}");
+            assert_eq!(checkout.pay("first", 9000, async { Some("paid") }).await, 200);
+            assert_eq!(checkout.orders_and_balance().await, expected, "{mistake:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn double_click_delivers_the_order_or_restores_the_balance_once() {
+        for (mistake, status, expected) in [
+            (Some(Mistake::AlwaysWrites), "paid", (2, 0)),
+            (Some(Mistake::AlwaysWrites), "declined", (0, 18_000)),
+            (None, "paid", (1, 0)),
+            (None, "declined", (0, 9000)),
+        ] {
+            let (checkout, both_calling) = (Checkout::open(mistake).await, Barrier::new(2));
+            let provider = async || {
+                both_calling.wait().await;
+                Some(status)
+            };
+            assert_eq!(join_all((0..2).map(|_| checkout.pay("k", 9000, provider()))).await, [200; 2]);
+            assert_eq!(checkout.shop.count("payments").await, 1);
+            assert_eq!(checkout.orders_and_balance().await, expected, "{mistake:?}, {status}");
+        }
+    }
+
+    #[tokio::test]
+    async fn failed_delivery_leaves_the_payment_pending_for_the_retry() {
+        let checkout = Checkout::open(None).await;
+        checkout.shop.execute("ALTER TABLE orders ADD CONSTRAINT closed CHECK (false)").await;
+        assert_eq!(checkout.pay("k", 9000, async { Some("paid") }).await, 500);
+        checkout.shop.execute("ALTER TABLE orders DROP CONSTRAINT closed").await;
+        assert_eq!(checkout.pay("k", 9000, async { Some("paid") }).await, 200);
+        assert_eq!(checkout.orders_and_balance().await, (1, 0));
+    }
+}
+
 /// The handler of the READMEs, with their imports and layout.
 #[rustfmt::skip]
 mod readme {
