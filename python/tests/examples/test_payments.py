@@ -3,29 +3,23 @@
 With `ONCEKEYTEST_TIER=full`, one test kills the worker in the middle of payments 200 times.
 """
 
-import asyncio
-import importlib.util
 import os
 import random
-import socket
 import subprocess
 import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from itertools import count
-from types import ModuleType
 from typing import Any
 from uuid import uuid4
 
 import httpx
 import pytest
-import uvicorn
-from fastapi.responses import JSONResponse
 
 from tests.support.examples import EXAMPLES, start_example, worker_id
 from tests.support.faults import holding, kill
@@ -40,6 +34,7 @@ from tests.support.harness import (
     unique,
     wait_until,
 )
+from tests.support.provider import Provider, start_provider, stripe_error
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 WAITING_METHODS = ["pm_card_authenticationRequired", "pm_bank_debit"]
@@ -48,76 +43,6 @@ FAILED = "payment_intent.payment_failed"
 PAST_THE_LEASE = "1 minute"
 KILLS = 200 if IS_FULL else 2
 CLIENTS = 4
-
-
-def import_provider() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("provider", EXAMPLES / "fastapi/provider.py")
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
-def stripe_error(status: int, kind: str = "api_error") -> JSONResponse:
-    return JSONResponse({"error": {"type": kind}}, status, {"Stripe-Should-Retry": "false"})
-
-
-@dataclass
-class Interruption:
-    """Stops one call of the provider, before or after it takes effect."""
-
-    is_before: bool
-    loses_response: bool
-    reached: threading.Event = field(default_factory=threading.Event)
-    over: threading.Event = field(default_factory=threading.Event)
-
-    async def wait(self) -> None:
-        self.reached.set()
-        await asyncio.to_thread(self.over.wait)
-
-
-class Provider:
-    """Wraps the example's stand-in as an ASGI application."""
-
-    def __init__(self) -> None:
-        self.module = vars(import_provider())
-        self.url = ""
-        self.calls = 0
-        self.failure: JSONResponse | None = None  # While it is set, every call gets it.
-        self._interruption: Interruption | None = None
-
-    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        self.calls += 1
-        if self.failure:
-            await self.failure(scope, receive, send)
-            return
-        interruption, self._interruption = self._interruption, None
-        if interruption is None:
-            await self.module["app"](scope, receive, send)
-            return
-        messages: list[Any] = []
-
-        async def hold(message: Any) -> None:
-            messages.append(message)
-
-        if not interruption.is_before:
-            await self.module["app"](scope, receive, hold)
-        await interruption.wait()
-        if interruption.loses_response:
-            await stripe_error(504)(scope, receive, send)
-        elif interruption.is_before:
-            await self.module["app"](scope, receive, send)
-        else:
-            for message in messages:
-                await send(message)
-
-    @contextmanager
-    def interrupt(self, *, is_before: bool = False, loses_response: bool = True) -> Iterator[Callable[[], None]]:
-        """Holds the next call until the block ends. Yields a function that returns once it is held."""
-        interruption = self._interruption = Interruption(is_before, loses_response)
-        try:
-            yield lambda: wait_until("a call of the provider", interruption.reached.is_set)
-        finally:
-            interruption.over.set()
 
 
 @dataclass
@@ -258,18 +183,8 @@ class Killer:
 
 @pytest.fixture(scope="module")
 def shop() -> Iterator[tuple[Server, Provider]]:
-    provider = Provider()
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        provider_server = uvicorn.Server(uvicorn.Config(provider, interface="asgi3", ws="none", log_config=None))
-        serving = in_background(provider_server.run, [listener])
-        provider.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
-        try:
-            with start_example("fastapi", PROVIDER_URL=provider.url) as server:
-                wait_until("the provider", lambda: provider_server.started)
-                yield server, provider
-        finally:
-            provider_server.should_exit = True
-            serving.result()
+    with start_provider() as provider, start_example("fastapi", PROVIDER_URL=provider.url) as server:
+        yield server, provider
 
 
 @pytest.fixture
