@@ -68,6 +68,7 @@ NAMES = {
     **dict.fromkeys(["bolt", "bolt_handler", "flask", "InvitationRow", "async_engine", "send_invitation"], "Any"),
     **dict.fromkeys(["bill", "mark_as_paid", "Base", "celery", "queue"], "Any"),
     **dict.fromkeys(["email_receipt", "take_receipt", "delete_receipt"], "Any"),
+    "stripe_client": "Any",
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -235,7 +236,8 @@ def test_django_samples_replay() -> None:
         *samples(DOCS / "python/django-whole-api.md"),
         guest_settings,
         view,
-        *(sample for sample in samples(DOCS / "python/modes.md") if "@idempotent" in sample),
+        *samples(DOCS / "python/modes.md", "Transactional routes"),
+        *samples(DOCS / "python/modes.md", "At-most-once routes"),
         viewset,
         sign_up.replace(": ...", ": return HttpResponse(status=201)"),
         *samples(DOCS / "python/django-scopes.md"),
