@@ -69,7 +69,9 @@ def test_control_without_the_advice_books_wrongly(
 
 
 class Credits:
-    """Runs the handler for a customer whose balance cannot be negative. Each payment or refund is worth 100 credits."""
+    """Runs the handler for one customer. Each payment or refund is worth 100 credits."""
+
+    stops_at_zero = True
 
     def __init__(self, engine: Engine) -> None:
         self.engine = engine
@@ -79,10 +81,10 @@ class Credits:
         self.names["restore_credits"] = lambda db, refund_id, revoked: self.add(db, revoked)
         exec(HANDLER, self.names)
 
-    @staticmethod
-    def add(db: Connection, amount: int) -> int:
+    def add(self, db: Connection, amount: int) -> int:
         """Changes the balance, and returns by how much."""
-        change: int = max(amount, -db.scalar(text("SELECT credits FROM balance FOR UPDATE")))
+        balance: int = db.scalar(text("SELECT credits FROM balance FOR UPDATE"))
+        change = max(amount, -balance) if self.stops_at_zero else amount
         db.execute(text("UPDATE balance SET credits = credits + :change"), {"change": change})
         return change
 
@@ -117,17 +119,42 @@ def test_failed_refund_restores_what_was_revoked_in_any_order(
             assert customer.balance() == (balance if has_failed else max(balance - 100, 0)), events
 
 
-@pytest.mark.parametrize(("has_succeeded", "balance"), [(True, 0), (False, 30)])
-def test_crash_while_restoring_revokes_nothing_and_is_repaired_by_the_redelivery(
-    customer: Credits, has_succeeded: bool, balance: int
-) -> None:
+@pytest.mark.parametrize("status", ["succeeded", "pending"])
+def test_crash_while_restoring_is_repaired_by_the_redelivery(customer: Credits, status: str) -> None:
     customer.balance(change=30)
-    customer.deliver("refund.created", "re_1", "succeeded" if has_succeeded else "pending")
+    customer.deliver("refund.created", "re_1", status)
     with patch.dict(customer.names, restore_credits=Mock(side_effect=ConnectionError)), pytest.raises(ConnectionError):
         customer.deliver("refund.failed", "re_1", "failed")
-    assert customer.balance() == balance
     customer.deliver("refund.failed", "re_1", "failed")
     assert customer.balance() == 30
+
+
+@pytest.mark.parametrize(("stops_at_zero", "balances"), [(False, {0}), (True, {0, 100})])
+def test_refund_that_replaces_a_failed_one_needs_a_negative_balance(
+    customer: Credits, stops_at_zero: bool, balances: set[int]
+) -> None:
+    customer.stops_at_zero = stops_at_zero
+    events = [
+        ("payment_intent.succeeded", "payment", "succeeded"),
+        ("refund.created", "first", "succeeded"),
+        ("refund.failed", "first", "failed"),
+        ("refund.created", "second", "succeeded"),
+    ]
+    results = set()
+    for order in permutations(events):
+        prefix = unique()
+        customer.balance(change=-customer.balance())
+        for kind, name, status in order:
+            customer.deliver(kind, prefix + name, status)
+        results.add(customer.balance())
+    assert results == balances
+
+
+def test_old_check_restores_a_refund_from_before_the_deployment(customer: Credits) -> None:
+    revoked_earlier, revoke = {"re_1": 70}, customer.names["revoke_credits"]
+    customer.names["revoke_credits"] = lambda db, refund_id: revoked_earlier.get(refund_id) or revoke(db, refund_id)
+    customer.deliver("refund.failed", "re_1", "failed")
+    assert customer.balance() == 70
 
 
 @pytest.mark.parametrize(("keeps_check", "balance"), [(True, 200), (False, 400)])
