@@ -203,3 +203,25 @@ django_host.urlpatterns.append(path("orders", view))
 assert Client().post("/orders", HTTP_IDEMPOTENCY_KEY="key").status_code == 201
 """
     run(script, database)
+
+
+def test_view_that_is_called_without_the_middleware_has_a_transaction_only_if_it_is_transactional(
+    database: Database,
+) -> None:
+    """A job calls each view with a request of its own, without a key. Only the transactional view is rolled back."""
+    script = """
+import contextlib, django_app
+from django.test import RequestFactory
+from oncekey.django import idempotent
+
+def view(request, name):
+    django_app.execute(f"INSERT INTO entries (tag, name) VALUES ('job', '{name}')")
+    raise LookupError
+
+views = {mode: idempotent(mode=mode, require_key=False)(view) for mode in ("at_most_once", "transactional")}
+for name, each in {"plain": view, **views}.items():
+    with contextlib.suppress(LookupError):
+        each(RequestFactory().post("/"), name)
+"""
+    run(script, database)
+    assert database.entries("job") == ["plain", "at_most_once"]

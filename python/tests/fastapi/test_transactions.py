@@ -1,6 +1,8 @@
 """The handler's session: its transaction, its isolation level and its loaded objects."""
 
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from threading import Event
 from typing import Annotated, Any
 from unittest.mock import Mock
 
@@ -10,7 +12,7 @@ from fastapi.responses import JSONResponse
 from fastapi.routing import APIRoute
 from fastapi.security import SecurityScopes
 from fastapi.testclient import TestClient
-from sqlalchemy import Connection, Engine, NullPool, create_engine, text
+from sqlalchemy import Connection, Engine, NullPool, create_engine, event, text
 from sqlalchemy.exc import DBAPIError
 from sqlmodel import Session
 from starlette.background import BackgroundTask
@@ -217,3 +219,30 @@ def test_commit_leaves_the_handlers_objects_loaded(database: Database, engine: E
     seen: list[tuple[str, bool]] = []
     post_twice(protect_async(database, APIRoute, create) if is_async else protect(engine, create, "transactional"))
     assert seen == [("order", True)]
+
+
+def test_request_that_yielded_to_a_duplicate_that_fails_is_told_to_retry(shop: Shop) -> None:
+    """The handler rolls back, and a duplicate takes its key and then fails.
+
+    The first request's later writes were rolled back to make way for that duplicate, so its own 402 would be false.
+    """
+    duplicates: list[Future[Any]] = []
+    has_key, has_yielded, has_rolled_back = Event(), Event(), Event()
+
+    def order(db: Session) -> Response:
+        if has_rolled_back.is_set():
+            has_key.set()
+            assert has_yielded.wait(TIMEOUT)
+            return Response(status_code=500)
+        db.rollback()
+        has_rolled_back.set()
+        duplicates.append(in_background(shop.post))
+        assert has_key.wait(TIMEOUT)
+        event.listen(db, "after_rollback", lambda _: has_yielded.set())
+        db.add(Order())
+        return Response(status_code=402, headers={"Oncekey-Outcome": "completed"})
+
+    shop.serve(order)
+    response = shop.post()
+    assert (duplicates[0].result(TIMEOUT).status_code, shop.orders()) == (500, [])
+    assert problem(response) == (503, "not-committed")
