@@ -115,6 +115,18 @@ def test_form_can_carry_the_key_and_its_cookie_can_be_replayed(engine: Engine, m
     assert (is_replay(retry), retry.headers["set-cookie"]) == (True, first.headers["set-cookie"])
 
 
+def test_null_in_a_json_body_is_no_key(database: Database, engine: Engine, mode: str) -> None:
+    """K10. Pydantic sends an optional field that is not set as `null`."""
+
+    def send(*, require_key: bool) -> list[tuple[int, str | None]]:
+        app = protect(engine, create_order, mode, key_from=["json:/key"], require_key=require_key)
+        return [problem(response) for response in send_twice(app, headers={}, json={"key": None})]
+
+    assert send(require_key=True) == [(400, "key-missing")] * 2
+    assert send(require_key=False) == [(200, None)] * 2
+    assert database.entries("key") == ["order"] * 2
+
+
 def test_secrets_stay_out_of_records_and_logged_statements(
     database: Database, engine: Engine, mode: str, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -153,6 +153,11 @@ async fn key_can_come_from_a_form_or_a_json_field() {
     let json = once.key_from(["json:/id"]);
     assert_eq!(echo(&json, "application/json", r#"{"id": 7, "at": 1}"#).await, "200");
     assert_eq!(echo(&json, "application/json", r#"{"at":1,"id":7}"#).await, "200 replay");
+    assert_eq!(echo(&json, "application/json", r#"{"id": null}"#).await, "400 key-missing");
+    let optional = json.clone().require_key(false);
+    for _ in 0..2 {
+        assert_eq!(echo(&optional, "application/json", r#"{"id": null}"#).await, "200");
+    }
     // A retry is compared with the settings of its first request.
     let changed = json.fingerprint_ignore(["/at"]);
     assert_eq!(echo(&changed, "application/json", r#"{"id": 7, "at": 1}"#).await, "200 replay");
