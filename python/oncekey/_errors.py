@@ -1,6 +1,7 @@
 """The package's exceptions, and helpers that classify and describe the errors of database drivers."""
 
 import logging
+import sys
 
 logger = logging.getLogger("oncekey")
 
@@ -79,3 +80,18 @@ def describe_cause(cause: str) -> str:
         "handler failed": "the request was interrupted, or an error followed its response",
         "reported by upstream": "the response did not confirm a result",
     }.get(cause, cause)
+
+
+def log_alert(message: str, *values: object) -> None:
+    """Logs an error even if oncekey's logger is off., for the only report of an operation that needs an operator."""
+    if logger.isEnabledFor(logging.ERROR):
+        logger.error(message, *values)
+    else:
+        # By default, `dictConfig` disables every existing logger except the root, so use the root's handlers.
+        logging.getLogger().handle(logger.makeRecord(logger.name, logging.ERROR, __file__, 0, message, values, None))
+    # Send the error to Sentry directly, because its default settings ignore the log since version 3. Look in
+    # `sys.modules`, so that this happens only if the application has imported Sentry.
+    sentry = sys.modules.get("sentry_sdk")
+    if sentry is not None and int(sentry.VERSION.partition(".")[0]) >= 3:
+        entry = {"message": message, "params": values, "formatted": message % values}
+        sentry.capture_event({"level": "error", "logger": logger.name, "logentry": entry})

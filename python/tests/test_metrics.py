@@ -13,9 +13,40 @@ from tests.support.processes import run
 ORDER = {"items": [{"sku": "book", "qty": 1}], "amount": "12.00", "currency": "EUR"}
 
 
-def test_counters_of_alerts_start_at_zero(server: Server) -> None:
-    server.post("/at-most-once", unique(), "return 201")
-    assert 'oncekey_problems_total{code="key-reused",route="/at-most-once"}' in server.client.get("/metrics").text
+def test_counters_of_alerts_and_shares_start_at_zero(database: Database, kind: str) -> None:
+    with Server.start(database, kind) as server:
+        server.post("/at-most-once", unique(), "return 429")
+        lines = server.client.get("/metrics").text.splitlines()
+    assert "oncekey_recorded_errors_total 0.0" in lines
+    assert 'oncekey_problems_total{code="key-reused",route="/at-most-once"} 0.0' in lines
+    for outcome in ("executed", "replayed", "waited", "in_progress", "key_reused"):
+        assert f'oncekey_requests_total{{outcome="{outcome}",route="/at-most-once"}} 0.0' in lines
+
+
+@pytest.mark.parametrize("steps", ["crash", "return 500", "raise 599"])
+def test_recorded_5xx_is_logged_and_counted_once(tuned: Server, steps: str) -> None:
+    key, before = unique(), tuned.metric("oncekey_recorded_errors_total")
+    for path, other in [("/transactional", steps), ("/resumable", steps), ("/at-most-once", "return 499")]:
+        tuned.post(path, unique(), other)
+    tuned.post("/at-most-once", key, steps)
+    tuned.database.wait_for_record(key, "completed")
+    replay = tuned.post("/at-most-once", key, steps)
+    assert is_replay(replay)
+    message = f"operation {replay.headers['oncekey-operation-id']} on /at-most-once recorded a 5xx"
+    assert wait_until("the report", lambda: tuned.log().count(message)) == 1
+    assert tuned.metric("oncekey_recorded_errors_total") == before + 1
+
+
+def test_5xx_that_the_database_rejects_is_not_counted(tuned: Server) -> None:
+    key, before = unique(), tuned.metric("oncekey_recorded_errors_total")
+    rejections = tuned.metric("oncekey_fenced_writes_total")
+    with tuned.database.gate() as wait_for_handler:
+        response = in_background(tuned.post, "/at-most-once", key, "wait, return 500")
+        wait_for_handler()
+        tuned.database.execute("DELETE FROM oncekey.idempotency_keys WHERE idempotency_key = %s", key)
+    assert response.result().status_code == 500
+    wait_until("the rejection", lambda: tuned.metric("oncekey_fenced_writes_total") > rejections)
+    assert tuned.metric("oncekey_recorded_errors_total") == before
 
 
 def test_example_counts_all_workers_and_forgets_a_killed_one(database: Database, tmp_path: Path) -> None:

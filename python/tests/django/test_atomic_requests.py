@@ -94,9 +94,10 @@ def test_view_keeps_what_it_would_without_oncekey(
     ],
 )
 def test_returned_5xx_frees_the_key_only_if_the_view_wrote_nothing(route: Route, steps: str, is_recorded: bool) -> None:
-    key = unique()
+    key, errors = unique(), route.server.metric("oncekey_recorded_errors_total")
     assert route.post(key, steps).status_code >= 500
     assert route.database.record(key) == ("completed" if is_recorded else None)
+    assert route.server.metric("oncekey_recorded_errors_total") == errors + is_recorded
 
 
 def test_retry_finishes_a_transfer_whose_view_caught_a_deadlock(route: Route) -> None:

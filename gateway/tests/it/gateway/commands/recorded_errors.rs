@@ -21,6 +21,9 @@ async fn nodes_with_an_error(store: &str, upstream: &CountingUpstream, settings:
         let replay = node.send(&payment()).await;
         assert_eq!((replay.status.as_u16(), replay.is_replay()), (500, true));
     }
+    // Only the node that recorded the error counts it, and no replay counts.
+    first.wait_for_metric("oncekey_recorded_errors_total 1").await;
+    second.wait_for_metric("oncekey_recorded_errors_total 0").await;
     [first, second]
 }
 
