@@ -31,10 +31,19 @@ pub(crate) fn count_request(route: &Arc<str>, outcome: &'static str) {
     report!(counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(1));
 }
 
-/// Starts the counters that the alerts use at zero, because Prometheus sees no increase in a series's first value.
+/// Starts the counters that alerts and charts use for an HTTP route at zero, because Prometheus sees no increase in a
+/// series's first value.
 pub(crate) fn declare_route(route: &Arc<str>) {
     for code in [Code::KeyReused, Code::InProgress] {
         count_problems(route, code, 0);
+    }
+    declare_outcomes(route);
+}
+
+/// Like [`declare_route`], for the counters that also apply without HTTP.
+pub(crate) fn declare_outcomes(route: &Arc<str>) {
+    for outcome in ["executed", "replayed", "waited", "in_progress", "accepted", "key_reused"] {
+        report!(counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(0));
     }
     report!(counter!("oncekey_store_errors_total").increment(0));
 }

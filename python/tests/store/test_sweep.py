@@ -60,6 +60,41 @@ def test_calls_of_once_share_a_backlog(database: Database, monkeypatch: pytest.M
     assert database.count(EXPIRED) == 1
 
 
+def test_records_that_expire_during_each_batch_are_no_backlog(database: Database) -> None:
+    """The trigger stands in for a busy schema, in which 20 more records expire while a batch is being deleted."""
+    add_records(database, 2500, ttl="1 day")
+    expire = (
+        "UPDATE oncekey.idempotency_keys SET expires_at = now() WHERE id IN"
+        " (SELECT id FROM oncekey.idempotency_keys WHERE scope = 'a' AND expires_at > now() LIMIT 20)"
+    )
+    database.execute(
+        f"{expire}; CREATE TABLE batches (transaction xid8 PRIMARY KEY DEFAULT pg_current_xact_id());"
+        "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN"
+        f" INSERT INTO public.batches DEFAULT VALUES ON CONFLICT DO NOTHING; IF FOUND THEN {expire}; END IF;"
+        " RETURN NULL; END $$;"
+        "CREATE TRIGGER note AFTER DELETE ON oncekey.idempotency_keys FOR EACH ROW EXECUTE FUNCTION note()"
+    )
+    call_once(database)
+    batches = database.count("batches")
+    call_once(database)
+    assert database.count("batches") == batches <= 100
+    assert database.count(EXPIRED) == 20
+
+
+def test_lag_rises_while_sweeps_fail(database: Database, kind: str) -> None:
+    with Server.start(database, kind, sweep_interval=0.1) as server:
+        server.start_background_work()
+        wait_until("a sweep", lambda: server.metric("oncekey_store_up"))
+        database.execute(
+            "CREATE TABLE audit (id uuid REFERENCES oncekey.idempotency_keys);"
+            "INSERT INTO audit SELECT id FROM oncekey.idempotency_keys;"
+            "UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 hour'"
+        )
+        wait_until("the lag", lambda: server.metric("oncekey_sweep_lag_seconds") >= 3600)
+        database.execute("DROP TABLE audit")
+        wait_until("the end of the lag", lambda: server.metric("oncekey_sweep_lag_seconds") == 0)
+
+
 def test_background_sweep_goes_on_until_a_backlog_is_gone(database: Database) -> None:
     add_records(database, 10_500)
     with Server.start(database, "asyncpg", sweep_interval=3600):

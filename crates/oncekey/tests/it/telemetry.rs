@@ -85,6 +85,9 @@ async fn each_request_counts_once() {
         ("oncekey_requests_total * failed", 2.0),
         ("oncekey_requests_total * no_key", 1.0),
         ("oncekey_requests_total * rejected", 1.0),
+        ("oncekey_requests_total * waited", 0.0),
+        ("oncekey_requests_total * in_progress", 0.0),
+        ("oncekey_requests_total * accepted", 0.0),
         ("oncekey_problems_total * key-reused", 1.0),
         ("oncekey_problems_total * in-progress", 0.0),
         ("oncekey_store_errors_total", 0.0),
@@ -151,4 +154,26 @@ async fn sweeps_outlast_an_outage_and_stop_when_idle() {
 
     send(&once, "b", "insert a").await;
     metrics.wait_for("oncekey_records completed", 2.0).await;
+}
+
+#[tokio::test]
+async fn lag_follows_an_overdue_record_without_further_requests() {
+    const LAG: &str = "oncekey_sweep_lag_seconds";
+    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    let once = shop.once().await.sweep_interval(Duration::from_millis(10));
+    // In turn, the trigger makes the sweep fail, and makes it skip the record as if another process had locked that.
+    for action in ["RAISE query_canceled", "RETURN NULL"] {
+        shop.execute(&format!(
+            "CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {action}; END';
+             CREATE TRIGGER keep BEFORE DELETE ON oncekey.idempotency_keys FOR EACH ROW EXECUTE FUNCTION keep();
+             SELECT oncekey.complete_text(claim, 200, '{{}}', '') FROM oncekey.claim('old', 'old', sha256(''));
+             UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 hour' WHERE scope = 'old'"
+        ))
+        .await;
+        send(&once, "k", "insert a").await;
+        // Wait for many sweeps, after which the task would have stopped if it had nothing to watch.
+        wait_until("the lag to rise", async || (metrics.get(LAG) > 3601.0).then_some(())).await;
+        shop.execute("DROP FUNCTION keep CASCADE").await;
+        metrics.wait_for(LAG, 0.0).await;
+    }
 }
