@@ -19,6 +19,7 @@ use crate::sql::{APPLICATION, IS_RUNNING, IS_SAFE_TO_RETRY};
 ///
 /// - The settings prevent full scans when table statistics are missing or stale. They last for one
 ///   message, so they cannot leak to a pooler's other clients.
+/// - `REPEATABLE` samples the same pages each time. Otherwise the counts of an unchanged table would vary by a tenth.
 /// - A claim that is safe to retry counts as live even without a lease, because it will not become unknown.
 /// - The age of a claim in an application's open transaction comes from its advisory lock, as in `oncekey._stats`,
 ///   because other sessions cannot see its row.
@@ -46,7 +47,7 @@ fn statements(session: &Session, counting: Counting) -> String {
              (count(*) FILTER (WHERE state = 'failed') * {keys_scale})::bigint,
              pg_total_relation_size('oncekey.idempotency_keys') + pg_total_relation_size('oncekey.idempotency_nodes')
                  + pg_total_relation_size('oncekey.idempotency_audit')
-         FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 / {keys_scale}) WHERE {visible};
+         FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 / {keys_scale}) REPEATABLE (0) WHERE {visible};
 
          WITH running AS (
              SELECT namespace, owner, started_at, deadline, {IS_SAFE_TO_RETRY} AS is_safe FROM oncekey.idempotency_keys AS k

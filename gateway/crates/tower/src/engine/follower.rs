@@ -79,7 +79,11 @@ impl<'a> Follower<'a> {
                     return Some(Reply::Overloaded);
                 }
             }
-            self.timer.get_or_insert_with(|| timers.start_wait());
+            // Start the timer only once an attempt is running. Simultaneous retries of a finished operation wait only for
+            // the leader's store call, and would otherwise lower the mean wait.
+            if !matches!(phase, Phase::Claiming) {
+                self.timer.get_or_insert_with(|| timers.start_wait());
+            }
 
             // On a transactional route, wake up at intervals to look for a commit. The application can commit its
             // response long before the leader's attempt ends.

@@ -6,8 +6,10 @@ use metrics::Histogram;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Records how long a call executes and how long it waits, in two histograms and as a total. The rest of the call's
-/// latency is oncekey's overhead.
+/// Measures how long a call executes and how long it waits. The rest of the call's latency is oncekey's overhead.
+///
+/// The waits are recorded as one sample when the timers are dropped. A call can wait several times, for example first
+/// as a follower and then as the leader, and separate samples would lower the mean wait.
 #[derive(Debug)]
 pub struct Timers {
     execution: Histogram,
@@ -18,14 +20,21 @@ pub struct Timers {
 #[derive(Debug, Default)]
 struct Total {
     finished: Duration,
+    /// The part of `finished` that was spent waiting, or `None` if the call has not waited.
+    waited: Option<Duration>,
     running_since: Option<Instant>,
 }
 
-/// Measures the time from its creation until it is dropped, and then adds that time to the histogram and the total.
+/// Measures the time from its creation until it is dropped, and then adds that time to the [`Timers`].
 #[must_use = "dropping the guard stops the timer"]
 pub(super) struct TimerGuard<'a> {
-    histogram: &'a Histogram,
-    total: &'a Mutex<Total>,
+    timers: &'a Timers,
+    activity: Activity,
+}
+
+enum Activity {
+    Execution,
+    Wait,
 }
 
 impl Default for Timers {
@@ -41,16 +50,16 @@ impl Timers {
     }
 
     pub(super) fn start_execution(&self) -> TimerGuard<'_> {
-        self.start(&self.execution)
+        self.start(Activity::Execution)
     }
 
     pub(super) fn start_wait(&self) -> TimerGuard<'_> {
-        self.start(&self.wait)
+        self.start(Activity::Wait)
     }
 
-    fn start<'a>(&'a self, histogram: &'a Histogram) -> TimerGuard<'a> {
+    fn start(&self, activity: Activity) -> TimerGuard<'_> {
         self.total.lock().running_since = Some(Instant::now());
-        TimerGuard { histogram, total: &self.total }
+        TimerGuard { timers: self, activity }
     }
 
     /// Returns the total time that the call has spent executing and waiting, including a timer that is still running.
@@ -60,13 +69,24 @@ impl Timers {
     }
 }
 
+impl Drop for Timers {
+    fn drop(&mut self) {
+        if let Some(waited) = self.total.get_mut().waited {
+            self.wait.record(waited);
+        }
+    }
+}
+
 impl Drop for TimerGuard<'_> {
     fn drop(&mut self) {
-        let mut total = self.total.lock();
+        let mut total = self.timers.total.lock();
         if let Some(since) = total.running_since.take() {
             let interval = since.elapsed();
             total.finished += interval;
-            self.histogram.record(interval);
+            match self.activity {
+                Activity::Execution => self.timers.execution.record(interval),
+                Activity::Wait => *total.waited.get_or_insert_default() += interval,
+            }
         }
     }
 }

@@ -159,6 +159,42 @@ async fn overhead_excludes_execution_and_wait() {
     );
 }
 
+/// The second duplicate first follows the other one, and then polls the store itself.
+#[tokio::test(start_paused = true)]
+async fn each_duplicate_counts_as_one_wait() {
+    let setup = || Setup::with_policy(|policy| policy.timing.duplicate_wait = Duration::from_secs(2));
+    let owner = setup().start(Upstream::hanging()).await;
+    let peer = setup().sharing(&owner).start(Upstream::hanging()).await;
+    let _original = owner.spawn(order("k"));
+    run_pending_tasks().await;
+    let first = peer.spawn(order("k"));
+    run_pending_tasks().await;
+    advance_time(Duration::from_secs(1)).await;
+    for duplicate in [first, peer.spawn(order("k"))] {
+        assert_eq!(duplicate.await.unwrap().status(), 202);
+    }
+    run_pending_tasks().await;
+    let waits = &take_histograms(&peer.metrics)["oncekey_wait_duration_seconds"];
+    assert_eq!(waits.iter().map(|seconds| seconds.round()).collect::<Vec<_>>(), [2.0, 2.0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn simultaneous_retries_of_a_finished_operation_count_as_no_wait() {
+    let owner = Harness::new(Upstream::counting()).await;
+    let peer = Setup::default().sharing(&owner).start(Upstream::counting()).await;
+    owner.send(order("k")).await;
+    let gate = peer.store.hold_before(Op::Claim);
+    let retries = [peer.spawn(order("k")), peer.spawn(order("k"))];
+    gate.reached().await;
+    run_pending_tasks().await;
+    gate.open();
+    for retry in retries {
+        assert_eq!(retry.await.unwrap().status(), 201);
+    }
+    run_pending_tasks().await;
+    assert!(take_histograms(&peer.metrics)["oncekey_wait_duration_seconds"].is_empty());
+}
+
 #[tokio::test(start_paused = true)]
 async fn disconnected_clients_count_once() {
     let harness = Harness::new(Upstream::new(|_| std::future::pending())).await;
