@@ -43,6 +43,8 @@ pub(crate) struct MetricsView {
     total: Interval,
     /// The last 15 minutes, regardless of the range.
     recent: Interval,
+    /// The last hour, which is how long the alert for recorded 5xx responses lasts.
+    last_hour: Interval,
     /// The configured routes, and former routes that had keyed requests in the range.
     routes: Vec<RouteView>,
     /// The current state of this node.
@@ -60,9 +62,6 @@ struct Interval {
     requests: RequestCounts,
     #[serde(flatten)]
     node: NodeCounts,
-    /// The 95th percentile of the wait time, estimated from histogram buckets. Null if no duplicate waited.
-    #[schema(required)]
-    wait_p95_seconds: Option<f64>,
     /// The store at the end of the interval. Null if it was unavailable.
     #[schema(required)]
     store: Option<StoreGauges>,
@@ -121,7 +120,6 @@ impl MetricsHistory {
             seconds: end.at.saturating_sub(start.at).as_secs_f64(),
             requests: end.requests.since(&start.requests),
             node: end.node.since(&start.node),
-            wait_p95_seconds: end.wait_p95_since(start),
             store: end.store,
         };
         let readings = self.readings(range, current);
@@ -129,6 +127,7 @@ impl MetricsHistory {
             intervals: readings.windows(2).map(|pair| interval(pair[0], pair[1])).collect(),
             total: interval(readings[0], current),
             recent: interval(self.readings(RECENT, current)[0], current),
+            last_hour: interval(self.readings(Duration::from_hours(1), current)[0], current),
             routes: route_views(readings[0], current, guarantees),
             node: current.gauges,
         }
@@ -218,6 +217,7 @@ mod tests {
             ("repeats", 28.0),
             ("key_reused", 32.0),
             ("in_progress", 15.0),
+            ("accepted", 2.0),
             ("unknown", 64.0),
             ("errors", 128.0),
             ("no_key", 256.0),
@@ -291,18 +291,19 @@ mod tests {
     }
 
     #[test]
-    fn wait_percentile_is_interpolated_within_its_bucket() {
-        let p95 = |buckets: &[(&str, u32)]| {
-            let line = |(bound, count): &(&str, u32)| {
-                format!("oncekey_wait_duration_seconds_bucket{{route=\"/\",le=\"{bound}\"}} {count}\n")
-            };
-            let text =
-                buckets.iter().map(line).collect::<String>() + "oncekey_wait_duration_seconds_count{route=\"/\"} 100\n";
-            first_minute(&text, &enforcing(&[]))["total"]["wait_p95_seconds"].clone()
-        };
-        assert_eq!(p95(&[("0.5", 90), ("1", 100), ("+Inf", 100)]), 0.75);
-        assert_eq!(p95(&[("60", 10), ("+Inf", 100)]), 60.0, "the highest bound is the best estimate");
-        assert_eq!(first_minute("", &enforcing(&[]))["total"]["wait_p95_seconds"], Value::Null);
+    fn recorded_errors_are_reported_for_an_hour() {
+        let text = "oncekey_recorded_errors_total 6\n";
+        let mut history = MetricsHistory::new(Duration::ZERO);
+        let mut reported = Vec::new();
+        for seconds in (5..=3900).step_by(5) {
+            let now = Duration::from_secs(seconds);
+            history.record(&Arc::new(Reading::parse(now, text)));
+            if [300, 3300, 3900].contains(&seconds) {
+                reported
+                    .push(view(&history, now, text, RECENT, &enforcing(&[]))["last_hour"]["recorded_errors"].take());
+            }
+        }
+        assert_eq!(reported, [6.0, 6.0, 0.0]);
     }
 
     #[test]

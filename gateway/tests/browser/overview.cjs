@@ -95,11 +95,11 @@ function useSteadyHour(metrics) {
     end: total.end - 60 * (59 - index),
     seconds: 60,
     requests: {
-      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1,
+      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, accepted: 48,
+      wait_count: 4, wait_seconds: 1,
       // The measured latencies can be equal, and one line would then hide the other.
       execution_count: 420, execution_seconds: 21, overhead_count: 420, overhead_seconds: 1,
     },
-    wait_p95_seconds: 0.9,
     store: { ...total.store, records: 1000 + 10 * index, bytes: 2e6 + 1e4 * index, sweep_lag_seconds: 30 },
   }));
   total.store = metrics.intervals.at(-1).store;
@@ -109,11 +109,12 @@ async function drawsCharts(page, screenshots) {
   await changeResponses(page, "/api/v1/metrics", useSteadyHour);
   await Promise.all([page.waitForRequest(/\/api\/v1\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
   assert.match(page.url(), /\?range=1h$/);
-  assert.equal(await visibleText(page.locator("#store-records-note", { hasText: "+590" })), "+590 in this range");
+  assert.equal(await visibleText(page.locator("#store-bytes-note", { hasText: "+590" })), "+590 kB in this range");
+  assert.equal(await visibleText(page.locator("#store-records-note")), "approximate if the store is large");
   for (const [id, unit, color] of [
     ["chart-requests", /^[\d.]+\/s$/, "green"],
     ["chart-shares", /^[\d.]+%$/, "red"],
-    ["chart-wait", /^[\d.]+ m?s$/, "amber"],
+    ["chart-wait", /^[\d.]+ m?s$/, "blue"],
     ["chart-latency", /^[\d.]+ m?s$/, "blue"],
     ["chart-records", /^[\d,]+$/, "blue"],
     ["chart-bytes", /^[\d.]+ [kM]B$/, "purple"],
@@ -126,8 +127,8 @@ async function drawsCharts(page, screenshots) {
   await page.getByRole("img", { name: "Records: latest 1,590, lowest 1,000, highest 1,590." }).waitFor();
 
   for (const [id, values] of [
-    ["chart-shares", "Repeats 25% Key reuse 5% In progress 2%"],
-    ["chart-wait", "Mean 250 ms 95th percentile (estimate) 900 ms"],
+    ["chart-shares", "Repeats 25% Key reuse 5% In progress 10%"],
+    ["chart-wait", "Mean 250 ms"],
   ]) {
     await page.locator(`#${id} .u-over`).hover();
     assert.equal((await visibleText(page.locator(`#${id} .tooltip`))).replace(/^\d\d:\d\d:\d\d /, ""), values);

@@ -13,8 +13,11 @@ async function openResolveDialog(context) {
   const page = await context.newPage();
   await page.goto(url);
   await row(page, "paid").waitFor();
-  await page.locator("#search [name=status]").selectOption("5xx");
-  await page.getByRole("button", { name: "Search" }).click();
+  const banner = page.locator("#alerts .warning", { hasText: "1 recorded 5xx response" });
+  await banner.waitFor();
+  assert.ok(await page.getByText("Nothing needs action").isHidden());
+  await screenshot(page, "banner");
+  await banner.getByRole("button", { name: "Show records" }).click();
   await row(page, "paid").waitFor({ state: "detached" });
   assert.match(await row(page, "charged").innerText(), /^recorded 5xx\s.*\s500 until \d/s);
   await screenshot(page, "list");

@@ -13,7 +13,7 @@ const [url, screenshot] = process.argv.slice(2);
     const page = await browser.newPage();
     await page.goto(url);
     await page.locator("#alerts li.warning", { hasText: /An operation has been running for \d+ min/ }).waitFor();
-    assert.ok(await page.getByText("Nothing needs action").isHidden());
+    assert.ok(await page.locator("#alerts .ok").isHidden());
     await page.screenshot({ path: screenshot, fullPage: true });
   } finally {
     await browser.close();

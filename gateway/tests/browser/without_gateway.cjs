@@ -22,8 +22,9 @@ async function check(page) {
   const errors = [];
   page.on("pageerror", (error) => errors.push(error.message));
   await page.goto(url);
-  await page.getByText("Nothing needs action").waitFor();
-  assert.equal(await page.locator("#alerts li").count(), 1);
+  await page.getByText("No unknown or stuck operations").waitFor();
+  assert.deepEqual(await page.locator("#alerts strong").allInnerTexts(),
+    ["No unknown or stuck operations", "This page has not checked for recorded 5xx responses"]);
   assert.equal(await visibleText(page.locator("#status")), "Store healthy Store durability durable Access read-write");
   await page.locator("#store-records", { hasText: /^2$/ }).waitFor();
   const row = page.locator("#records tbody tr", { hasText: "order-1" });
@@ -40,6 +41,7 @@ async function check(page) {
   await page.locator("#change-apply").click();
   await row.waitFor({ state: "detached" });
   await warnsOfLowerDurability(page);
+  await Promise.all([page.waitForRequest(/\/api\/v1\/records\?.*status=5xx/), page.locator("#show-5xx").click()]);
   assert.deepEqual(errors, []);
 }
 

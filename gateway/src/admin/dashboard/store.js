@@ -24,14 +24,14 @@ export function renderStore(metrics, hasProxy) {
   const { store, records_deleted: deleted } = metrics.total;
   // The gauges are zero until the gateway has first queried the store, which must not count as growth.
   const first = metrics.intervals.find((interval) => interval.store?.bytes > 0)?.store ?? store;
-  const growth = (gauge, format) => {
-    if (!store) return "store unavailable";
-    const change = store[gauge] - first[gauge];
-    return change === 0 ? "no change in this range" : `${change > 0 ? "+" : "−"}${format(Math.abs(change))} in this range`;
-  };
-  setHeadline("records", formatNumber(store?.records), growth("records", formatNumber));
-  setHeadline("bytes", formatBytes(store?.bytes), growth("bytes", formatBytes));
+  // Show growth only for the size. In a large store, the difference between two estimated counts is mostly their error.
+  setHeadline("records", formatNumber(store?.records), store ? "approximate if the store is large" : "store unavailable");
+  setHeadline("bytes", formatBytes(store?.bytes), store ? describeGrowth(store.bytes - first.bytes) : "store unavailable");
   setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), hasProxy ? `${formatNumber(deleted)} deleted by this gateway` : "");
+}
+
+function describeGrowth(bytes) {
+  return bytes === 0 ? "no change in this range" : `${bytes > 0 ? "+" : "−"}${formatBytes(Math.abs(bytes))} in this range`;
 }
 
 function setHeadline(name, value, note) {
