@@ -7,7 +7,9 @@ from datetime import timedelta
 from shop.wsgi import application as app  # noqa: F401
 
 from django.conf import settings
+from django.http import HttpResponse
 from django.urls import path
+from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 
 from oncekey.django import ViewOptions
 from shop.views import OrderViewSet
@@ -20,4 +22,7 @@ class AtMostOnceOrderViewSet(OrderViewSet):
 
 
 settings.ROOT_URLCONF = __name__
-urlpatterns = [path("orders", AtMostOnceOrderViewSet.as_view({"post": "create"}))]
+urlpatterns = [
+    path("orders", AtMostOnceOrderViewSet.as_view({"post": "create"})),
+    path("metrics", lambda request: HttpResponse(generate_latest(), content_type=CONTENT_TYPE_LATEST)),
+]

@@ -7,7 +7,7 @@ from fastapi import Depends, FastAPI
 
 import unprotected_app
 from dependencies import idempotency
-from main import lifespan
+from main import lifespan, metrics
 
 LEASE = timedelta(seconds=int(os.environ.get("LEASE_SECONDS", "300")))
 
@@ -15,3 +15,4 @@ app = FastAPI(lifespan=lifespan)
 idempotency.init_app(app)
 at_most_once = idempotency.at_most_once(lease=LEASE)
 app.post("/orders", dependencies=[Depends(at_most_once)])(unprotected_app.place_order)
+app.get("/metrics")(metrics)

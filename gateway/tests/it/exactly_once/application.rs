@@ -51,7 +51,7 @@ pub(crate) enum Example {
 }
 
 impl Example {
-    pub(super) fn directory(self) -> String {
+    pub(crate) fn directory(self) -> String {
         let name = match self {
             Self::Express => "express",
             Self::Axum | Self::AxumBehindPooler => "orders",
@@ -100,7 +100,7 @@ impl Example {
         self.start_at(free_address().expect("allocate port"), database, &[]).await
     }
 
-    pub(super) async fn start_at(self, address: SocketAddr, database: &str, variables: &[(&str, &str)]) -> Application {
+    pub(crate) async fn start_at(self, address: SocketAddr, database: &str, variables: &[(&str, &str)]) -> Application {
         Application::start(&mut self.command(address, database, variables), address).await
     }
 
@@ -154,7 +154,7 @@ async fn run(command: &mut Command) {
 
 /// A running application. Dropping it also kills its workers.
 pub(crate) struct Application {
-    pub(super) process: Process,
+    pub(crate) process: Process,
     pub(crate) address: SocketAddr,
 }
 
@@ -167,7 +167,7 @@ impl Application {
     }
 
     /// Waits for any response. An open port is not enough, because gunicorn listens before its worker has started.
-    async fn start(command: &mut Command, address: SocketAddr) -> Self {
+    pub(crate) async fn start(command: &mut Command, address: SocketAddr) -> Self {
         let application = Self { process: Process::start(command).expect("start the application"), address };
         let client = Client::new(address);
         wait_until("the application to respond", async || client.call(&TestRequest::get("/")).await.ok()).await;
