@@ -177,3 +177,19 @@ async fn lag_follows_an_overdue_record_without_further_requests() {
         metrics.wait_for(LAG, 0.0).await;
     }
 }
+
+#[tokio::test]
+async fn sweep_that_hangs_reports_the_store_as_down() {
+    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    let (once, gate) = (shop.once().await, shop.close_gate().await);
+    shop.execute(
+        "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS
+             'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NULL; END';
+         CREATE TRIGGER wait AFTER DELETE ON oncekey.idempotency_keys EXECUTE FUNCTION wait()",
+    )
+    .await;
+    send(&once, "k", "insert a").await;
+    metrics.wait_for("oncekey_store_up", 0.0).await;
+    drop(gate);
+    metrics.wait_for("oncekey_store_up", 1.0).await;
+}

@@ -14,9 +14,6 @@ const MAX_SCOPES = 8;
 
 const perSecond = (count) => (interval) => ratio(count(interval), interval.seconds);
 const share = (name) => ({ requests }) => ratio(requests[name], requests.keyed);
-/** Requests that got no result yet, and were told to retry or to poll. */
-const unfinished = ({ requests }) => requests.in_progress + requests.accepted;
-const unfinishedShare = (interval) => ratio(unfinished(interval), interval.requests.keyed);
 const meanSeconds = (name) => ({ requests }) => ratio(requests[`${name}_seconds`], requests[`${name}_count`]);
 /** Keyed requests that reached the upstream without a claim. */
 const unprotected = ({ unmatched, shadow, requests }) => unmatched + shadow + requests.fail_open;
@@ -40,7 +37,7 @@ const charts = [
     series: [
       { name: "Repeats", color: "green", value: share("repeats") },
       { name: "Key reuse", color: "red", value: share("key_reused") },
-      { name: "In progress", color: "amber", value: unfinishedShare },
+      { name: "In progress", color: "amber", value: share("in_progress") },
     ],
   }),
   new Chart("chart-wait", {
@@ -48,7 +45,10 @@ const charts = [
     minTop: 0.01,
     steps: TIME_STEPS,
     emptyText: "No duplicate waited in this range",
-    series: [{ name: "Mean", color: "blue", value: meanSeconds("wait") }],
+    series: [
+      { name: "Mean", color: "blue", value: meanSeconds("wait") },
+      { name: "95th percentile (estimate)", color: "amber", value: (interval) => interval.wait_p95_seconds },
+    ],
   }),
   new Chart("chart-latency", {
     format: formatSeconds,
@@ -73,7 +73,7 @@ export function renderTraffic(metrics) {
 }
 
 function tiles(total) {
-  const { keyed, repeats, key_reused: keyReused, wait_count: waits } = total.requests;
+  const { keyed, repeats, key_reused: keyReused, in_progress: inProgress, wait_count: waits } = total.requests;
   const tile = (label, value, note, help) =>
     element("div", [element("dt", label), element("dd", value), element("dd", note, { class: "note" })], { title: help });
   return [
@@ -83,8 +83,8 @@ function tiles(total) {
       "Requests that got a recorded response or found their operation still running."),
     tile("Key reuse", formatPercent(share("key_reused")(total)), formatCount(keyReused, "request"),
       "Requests that were rejected because their key was already used for a different request."),
-    tile("In progress", formatPercent(unfinishedShare(total)), formatCount(unfinished(total), "response"),
-      "Requests that were told to retry, or got a 202 to poll, because their operation was still running."),
+    tile("In progress", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
+      "Requests that were told to retry because their operation was still running."),
     tile("Mean wait", formatSeconds(meanSeconds("wait")(total)), formatCount(waits, "duplicate"),
       "How long duplicates waited for the original request."),
     tile("Unprotected", formatNumber(unprotected(total)), "keyed requests",
@@ -102,7 +102,7 @@ function routeRow(row) {
     numberCell(formatNumber(requests.keyed)),
     numberCell(formatPercent(share("repeats")(row))),
     numberCell(formatPercent(share("key_reused")(row))),
-    numberCell(formatPercent(unfinishedShare(row))),
+    numberCell(formatPercent(share("in_progress")(row))),
     numberCell(formatSeconds(meanSeconds("wait")(row))),
     numberCell(formatSeconds(meanSeconds("execution")(row))),
     numberCell(requests.unknown > 0 ? element("b", unknown, { class: "error" }) : unknown),

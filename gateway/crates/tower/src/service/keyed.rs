@@ -223,7 +223,7 @@ impl KeyedExchange {
         }
         let (outcome, mut response) = self.respond(result, identity.scope(), id);
         self.outcome = outcome;
-        if matches!(outcome, OutcomeLabel::InProgress) && self.is_polled() {
+        if matches!(outcome, OutcomeLabel::InProgress) && self.route.has_polls() && !self.is_grpc {
             response.headers_mut().insert(LOCATION, layer.poll_url(is_nested.then_some(&path), id));
             self.outcome = OutcomeLabel::Accepted;
         }
@@ -335,17 +335,8 @@ impl KeyedExchange {
         response
     }
 
-    /// Returns whether an `in-progress` response tells the client where to poll.
-    fn is_polled(&self) -> bool {
-        self.route.has_polls() && !self.is_grpc
-    }
-
     fn problem(&self, problem: &Problem) -> Response<ResponseBody> {
-        // Count a 202 to poll only as the outcome `accepted`. It is normal on its route, and would otherwise raise the
-        // alert for in-progress responses.
-        if problem.code != Code::InProgress || !self.is_polled() {
-            self.route.metrics().record_problem(problem.code);
-        }
+        self.route.metrics().record_problem(problem.code);
         self.span.record_problem(problem.code);
         let problem = &Problem { request_id: self.request_id.clone(), ..problem.clone() };
         let (options, retry_after) = (&self.route.response_options, self.route.policy.timing.retry_after);
