@@ -83,7 +83,7 @@ def describe_cause(cause: str) -> str:
 
 
 def log_alert(message: str, *values: object) -> None:
-    """Logs an error even if oncekey's logger is off., for the only report of an operation that needs an operator."""
+    """Logs an error even if oncekey's logger is off, for the only report of an operation that needs an operator."""
     if logger.isEnabledFor(logging.ERROR):
         logger.error(message, *values)
     else:

@@ -71,3 +71,5 @@ def test_duplicate_stops_waiting_when_its_client_leaves(database: Database, serv
                     wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
                 wait_until("the waiter to stop", lambda: server.metric("oncekey_waiters") == 0)
             assert first.result().status_code == 201
+        wait_until("the counts", lambda: server.metric("oncekey_requests_total", outcome="in_progress") == 2)
+        assert server.metric("oncekey_problems_total", code="in-progress") == 0

@@ -178,26 +178,35 @@ impl Engine {
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0, Duration::ZERO);
         let is_transactional = call.policy.transactional;
-        let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
+        let (node, policy, timers) = (Arc::clone(&self.node), Arc::clone(&call.policy), Arc::clone(&call.timers));
         // Box the leader's future before spawning it, because `spawn` would copy the large future several times.
         let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call).await });
         self.node.executions.spawn(leader);
+        // Watch the client only while the call waits for another node, because watching costs a read of its socket.
+        let watch_client = async {
+            flight.wait_until_running_elsewhere().await;
+            timers.watch_client().await
+        };
         // Wait for the leader's result. If `response_timeout` passes first, stop waiting and reply `in-progress`,
         // unless the application has already committed a response. That timeout starts only when the claim is granted,
         // because a client that gets `in-progress` needs a record to poll.
-        let result = match time_limit {
-            None => receiver.await,
-            Some(time_limit) => tokio::select! {
-                biased;
-                result = receiver => result,
-                () = Box::pin(flight.wait_until_executing_for(time_limit)) => {
-                    let mut committed = None;
-                    if is_transactional {
-                        committed = Box::pin(transactional::find_commit(&self.node, flight.id, &flight.state().1)).await;
-                    }
-                    return (committed.unwrap_or(Reply::InProgress).into(), None);
+        let response_timeout = async {
+            match time_limit {
+                Some(time_limit) => Box::pin(flight.wait_until_executing_for(time_limit)).await,
+                None => std::future::pending().await,
+            }
+        };
+        let result = tokio::select! {
+            biased;
+            result = receiver => result,
+            never = watch_client => match never {},
+            () = response_timeout => {
+                let mut committed = None;
+                if is_transactional {
+                    committed = Box::pin(transactional::find_commit(&self.node, flight.id, &flight.state().1)).await;
                 }
-            },
+                return (committed.unwrap_or(Reply::InProgress).into(), None);
+            }
         };
         // If the leader panicked, the channel closes without a result. Report the outcome as unknown in that case.
         result.unwrap_or((Reply::Unknown { recoverable }.into(), None))

@@ -55,6 +55,17 @@ impl Flight {
         if let Phase::Executing(since) = self.state.lock().0 { Some(since) } else { None }
     }
 
+    /// Completes once the leader waits for another node.
+    pub(super) async fn wait_until_running_elsewhere(&self) {
+        loop {
+            let changed = self.changed();
+            if matches!(self.state.lock().0, Phase::RunningElsewhere) {
+                return;
+            }
+            changed.await;
+        }
+    }
+
     /// Completes once this node has held its claim for `duration`. Never completes if the flight ends before that.
     pub(super) async fn wait_until_executing_for(&self, duration: Duration) {
         loop {

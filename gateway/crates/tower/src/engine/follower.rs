@@ -40,7 +40,12 @@ impl<'a> Follower<'a> {
     /// call, which must then join a new flight.
     pub(super) async fn wait(&mut self, flight: &Flight) -> Option<Reply> {
         let span = spans::wait(&Span::current(), flight.id);
-        let reply = self.follow(flight).instrument(span.clone()).await;
+        let timers = &self.call.timers;
+        let reply = tokio::select! {
+            biased;
+            reply = self.follow(flight).instrument(span.clone()) => reply,
+            never = timers.watch_client() => match never {},
+        };
         spans::on_wait(&span, reply.as_ref());
         reply
     }

@@ -1,10 +1,14 @@
 //! Measures the time that a call spends executing or waiting for another call's execution.
 
+use std::convert::Infallible;
+use std::future::pending;
 use std::time::Duration;
 
 use metrics::Histogram;
 use parking_lot::Mutex;
 use tokio::time::Instant;
+
+use super::waiters::DisconnectSignal;
 
 /// Measures how long a call executes and how long it waits. The rest of the call's latency is oncekey's overhead.
 ///
@@ -20,8 +24,9 @@ pub struct Timers {
 #[derive(Debug, Default)]
 struct Total {
     finished: Duration,
-    /// The part of `finished` that was spent waiting, or `None` if the call has not waited.
+    /// The part of `finished` for which the client waited, or `None` if the call has not waited.
     waited: Option<Duration>,
+    disconnected_at: Option<Instant>,
     running_since: Option<Instant>,
 }
 
@@ -62,6 +67,14 @@ impl Timers {
         TimerGuard { timers: self, activity }
     }
 
+    /// Notes when the client disconnects, and never completes. The gateway's calls keep waiting after a disconnect, so a
+    /// client that gave up after a second would otherwise seem to have waited for the whole execution.
+    pub(super) async fn watch_client(&self) -> Infallible {
+        DisconnectSignal::wait().await;
+        self.total.lock().disconnected_at.get_or_insert_with(Instant::now);
+        pending().await
+    }
+
     /// Returns the total time that the call has spent executing and waiting, including a timer that is still running.
     pub(crate) fn elapsed(&self) -> Duration {
         let total = self.total.lock();
@@ -85,7 +98,10 @@ impl Drop for TimerGuard<'_> {
             total.finished += interval;
             match self.activity {
                 Activity::Execution => self.timers.execution.record(interval),
-                Activity::Wait => *total.waited.get_or_insert_default() += interval,
+                Activity::Wait => {
+                    let waited = total.disconnected_at.map_or(interval, |end| end.saturating_duration_since(since));
+                    *total.waited.get_or_insert_default() += waited;
+                }
             }
         }
     }

@@ -146,7 +146,8 @@ impl DisconnectSignal {
         self.waker.wake();
     }
 
-    async fn wait() {
+    /// Completes once the client of the current connection has disconnected.
+    pub(super) async fn wait() {
         let Ok(signal) = DISCONNECT.try_with(Arc::clone) else { return pending().await };
         poll_fn(|cx| {
             signal.waker.register(cx.waker());

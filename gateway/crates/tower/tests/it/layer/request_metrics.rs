@@ -1,6 +1,7 @@
 //! Request counters and latency histograms.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Request, Response};
@@ -9,6 +10,7 @@ use oncekey_core::problem::Code;
 use oncekey_testkit::by_tier;
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use oncekey_tower::NotExecuted;
+use oncekey_tower::internal::DisconnectSignal;
 
 use crate::layer::bodies::{UnreadBody, channel_body, full};
 use crate::layer::harness::*;
@@ -176,6 +178,28 @@ async fn each_duplicate_counts_as_one_wait() {
     run_pending_tasks().await;
     let waits = &take_histograms(&peer.metrics)["oncekey_wait_duration_seconds"];
     assert_eq!(waits.iter().map(|seconds| seconds.round()).collect::<Vec<_>>(), [2.0, 2.0]);
+}
+
+/// On the owner, the duplicate is a follower. On the peer, it is the leader.
+#[tokio::test(start_paused = true)]
+async fn wait_ends_when_the_client_disconnects_although_the_call_goes_on() {
+    let setup = || Setup::with_policy(|policy| policy.timing.duplicate_wait = Duration::from_secs(5));
+    let owner = setup().start(Upstream::hanging()).await;
+    let peer = setup().sharing(&owner).start(Upstream::hanging()).await;
+    let _original = owner.spawn(order("k"));
+    run_pending_tasks().await;
+    for node in [&owner, &peer] {
+        let signal = Arc::new(DisconnectSignal::default());
+        let disconnect = async {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            signal.notify();
+        };
+        let (response, ()) = tokio::join!(Arc::clone(&signal).scope(node.send(order("k"))), disconnect);
+        assert_eq!(response.status(), 202);
+        run_pending_tasks().await;
+        let waits = &take_histograms(&node.metrics)["oncekey_wait_duration_seconds"];
+        assert_eq!(waits.iter().map(|seconds| seconds.round()).collect::<Vec<_>>(), [1.0]);
+    }
 }
 
 #[tokio::test(start_paused = true)]
