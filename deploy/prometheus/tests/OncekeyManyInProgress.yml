@@ -47,3 +47,20 @@ tests:
       - eval_time: 20m
         alertname: OncekeyManyInProgress
         exp_alerts: []
+  - name: ignores 202s to poll, and clients that disconnect
+    interval: 1m
+    input_series:
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/exports", outcome="accepted"}'
+        values: '0+60x40'
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/exports", outcome="in_progress"}'
+        values: '0x40'
+      - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/exports", code="in-progress"}'
+        values: '0+60x40'
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="in_progress"}'
+        values: '0+60x40'
+      - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="in-progress"}'
+        values: '0x40'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: OncekeyManyInProgress
+        exp_alerts: []

@@ -15,7 +15,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, instance: "a:9464"}
             exp_annotations:
-              summary: "a:9464 cannot reach the store. Keyed requests are rejected or forwarded without protection."
+              summary: "a:9464 cannot reach or sweep the store. Keyed requests may be rejected or forwarded without protection."
               runbook: docs/operations/runbooks.md#oncekeystoredown
   - name: stays inactive while the store is available
     interval: 1m

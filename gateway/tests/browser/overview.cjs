@@ -95,8 +95,7 @@ function useSteadyHour(metrics) {
     end: total.end - 60 * (59 - index),
     seconds: 60,
     requests: {
-      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, accepted: 48,
-      wait_count: 4, wait_seconds: 1,
+      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1,
       // The measured latencies can be equal, and one line would then hide the other.
       execution_count: 420, execution_seconds: 21, overhead_count: 420, overhead_seconds: 1,
     },
@@ -127,7 +126,7 @@ async function drawsCharts(page, screenshots) {
   await page.getByRole("img", { name: "Records: latest 1,590, lowest 1,000, highest 1,590." }).waitFor();
 
   for (const [id, values] of [
-    ["chart-shares", "Repeats 25% Key reuse 5% In progress 10%"],
+    ["chart-shares", "Repeats 25% Key reuse 5% In progress 2%"],
     ["chart-wait", "Mean 250 ms"],
   ]) {
     await page.locator(`#${id} .u-over`).hover();
@@ -186,7 +185,11 @@ async function reportsShadowModeAndOutages(page) {
 
 /** Runs after every unknown outcome has been resolved. */
 async function reportsThatAllIsWell(page) {
-  await changeResponses(page, "/api/v1/metrics", (metrics) => { metrics.recent.unmatched = 0; });
+  await changeResponses(page, "/api/v1/metrics", (metrics) => {
+    metrics.recent.unmatched = 0;
+    // Many 202s to poll are no reason for a warning.
+    Object.assign(metrics.recent.requests, { keyed: 100, in_progress: 30, accepted: 30 });
+  });
   await refresh(page);
   await alert(page, "Nothing needs action").waitFor();
   assert.ok(await page.locator("#attention").isHidden());

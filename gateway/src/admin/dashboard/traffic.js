@@ -45,10 +45,7 @@ const charts = [
     minTop: 0.01,
     steps: TIME_STEPS,
     emptyText: "No duplicate waited in this range",
-    series: [
-      { name: "Mean", color: "blue", value: meanSeconds("wait") },
-      { name: "95th percentile (estimate)", color: "amber", value: (interval) => interval.wait_p95_seconds },
-    ],
+    series: [{ name: "Mean", color: "blue", value: meanSeconds("wait") }],
   }),
   new Chart("chart-latency", {
     format: formatSeconds,
@@ -84,7 +81,7 @@ function tiles(total) {
     tile("Key reuse", formatPercent(share("key_reused")(total)), formatCount(keyReused, "request"),
       "Requests that were rejected because their key was already used for a different request."),
     tile("In progress", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
-      "Requests that were told to retry because their operation was still running."),
+      "Requests that were told to retry, or got a 202 to poll, because their operation was still running."),
     tile("Mean wait", formatSeconds(meanSeconds("wait")(total)), formatCount(waits, "duplicate"),
       "How long duplicates waited for the original request."),
     tile("Unprotected", formatNumber(unprotected(total)), "keyed requests",

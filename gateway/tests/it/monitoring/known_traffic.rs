@@ -281,7 +281,7 @@ async fn share_of_202_on_the_gateway() {
     assert_eq!(responses.iter().filter(|response| response.status == 202).count(), 3);
     check_accepted(&prometheus, "/orders").await;
     let own = &gateway.admin_get("/api/v1/metrics").await.json()["total"]["requests"];
-    assert_eq!([&own["keyed"], &own["accepted"], &own["in_progress"]], [10.0, 3.0, 0.0]);
+    assert_eq!([&own["keyed"], &own["accepted"], &own["in_progress"]], [10.0, 3.0, 3.0]);
 }
 
 #[tokio::test]
