@@ -7,7 +7,7 @@
 use std::io;
 use std::sync::Arc;
 
-use oncekey_testkit::{RedisServer, by_tier};
+use oncekey_testkit::{RedisServer, by_tier, wait_until};
 
 use super::concurrency::{Workload, assert_executes_once};
 use super::fixture::Fixture;
@@ -97,40 +97,40 @@ async fn flushing_and_killing_redis_under_load_is_invisible_to_clients() {
     }
 }
 
-/// Sends duplicates of a running request to another gateway. Returns the number of statements that
-/// PostgreSQL ran meanwhile.
-async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
+/// Sends duplicates of a running request to another gateway, one at a time, until `is_expected` accepts the number of
+/// statements that PostgreSQL ran during one of them.
+///
+/// No single duplicate has to qualify. On a busy machine, a gateway polls less often, and also polls if Redis is slow.
+async fn wait_for_duplicate_with(redis: Option<&RedisServer>, is_expected: fn(i64) -> bool) {
     let postgres = start_postgres("shared_preload_libraries = 'pg_stat_statements'\n").await;
     let database = postgres.database().await.expect("create database");
     let mut fixture = Fixture::on_store(postgres.url(&database)).await;
     fixture.lock_url = redis.map(|redis| redis.url());
-    let builder = fixture.gateway().set("duplicate_wait", "1s").set("node_lease", "5m");
+    let builder = fixture.gateway().set("duplicate_wait", "2s").set("node_lease", "5m");
     let [owner, peer] = [builder.start().await, builder.start().await];
     postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
-    let repeat = async {
-        fixture.upstream.wait_for_requests(1).await;
+    let duplicate = async || {
         postgres.execute(&database, "SELECT pg_stat_statements_reset()").await.expect("reset statistics");
-        for _ in 0..duplicates {
-            assert_eq!(fixture.send(peer.address, "k", &[]).await.expect("response").status, 202);
-        }
+        assert_eq!(fixture.send(peer.address, "k", &[]).await.expect("response").status, 202);
         let count = "SELECT coalesce(sum(calls), 0)::bigint FROM pg_stat_statements \
             WHERE query NOT LIKE '%pg_stat_statements%'";
-        let statements = postgres.number(&database, count).await.expect("count");
-        fixture.upstream.open_gate("response");
-        statements
+        is_expected(postgres.number(&database, count).await.expect("count")).then_some(())
     };
-    let (_, statements) = tokio::join!(first, repeat);
+    let repeat = async {
+        fixture.upstream.wait_for_requests(1).await;
+        wait_until("a duplicate with the expected number of statements", duplicate).await;
+        fixture.upstream.open_gate("response");
+    };
+    tokio::join!(first, repeat);
     assert!(fixture.send(peer.address, "k", &[]).await.expect("response").is_replay());
-    statements
 }
 
 #[tokio::test]
 async fn waiting_duplicates_rarely_query_postgres() {
-    const DUPLICATES: i64 = 4;
+    // With the lock, a duplicate reads its record once a second. Without it, it polls up to 40 times as often.
+    const FEW: i64 = 10;
     let redis = start_redis("").await;
-    let with_lock = count_statements(DUPLICATES, Some(&redis)).await;
-    let without = count_statements(DUPLICATES, None).await;
-    // Background tasks also run a few statements.
-    assert!(with_lock * 3 < without, "{with_lock} with the lock, {without} without");
+    wait_for_duplicate_with(Some(&redis), |statements| statements <= FEW).await;
+    wait_for_duplicate_with(None, |statements| statements > FEW).await;
 }
