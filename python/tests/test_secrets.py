@@ -16,6 +16,8 @@ import oncekey
 from tests.support.harness import Database
 from tests.support.processes import run
 
+pytestmark = pytest.mark.ci
+
 # What each class prints. Add a field only if it cannot hold a key, a header, a body or a password. `*` stands for all
 # of a class's contents.
 PRINTED = {

@@ -95,28 +95,31 @@ pub fn key_prefix() -> String {
     format!("test-{}", unique_id())
 }
 
-/// Starts all shared servers and returns the environment variables that point tests to them.
+/// The name of each shared server, and a function that starts it.
+const SERVERS: [(&str, fn()); 8] = [
+    ("POSTGRES_15", || _ = Shared::force(&POSTGRES_15)),
+    ("POSTGRES_18", || _ = Shared::force(&POSTGRES_18)),
+    ("PGBOUNCER", || _ = Shared::force(&PGBOUNCER)),
+    ("REDIS_7", || _ = Shared::force(&REDIS_7)),
+    ("VALKEY_9", || _ = Shared::force(&VALKEY_9)),
+    ("SENTINEL", || _ = Shared::force(&SENTINEL_URL)),
+    ("REDIS_CLUSTER", || _ = Shared::force(&REDIS_CLUSTER_URL)),
+    ("VALKEY_CLUSTER", || _ = Shared::force(&VALKEY_CLUSTER_URL)),
+];
+
+/// Starts shared servers, and returns the environment variables that point tests to them. `names` is `all`, or a list
+/// such as `POSTGRES_15,REDIS_7`.
 ///
 /// # Panics
 /// If a server cannot start.
-pub fn start_all() -> Vec<(String, String)> {
+pub fn start(names: &str) -> Vec<(String, String)> {
     thread::scope(|scope| {
-        for postgres in [&POSTGRES_15, &POSTGRES_18, &PGBOUNCER] {
-            scope.spawn(move || Shared::force(postgres));
-        }
-        for redis in [&REDIS_7, &VALKEY_9] {
-            scope.spawn(move || Shared::force(redis));
-        }
-        for url in [&SENTINEL_URL, &REDIS_CLUSTER_URL, &VALKEY_CLUSTER_URL] {
-            scope.spawn(move || Shared::force(url));
+        for (name, start) in SERVERS {
+            if names == "all" || names.split(',').any(|wanted| wanted == name) {
+                scope.spawn(start);
+            }
         }
     });
-    variables()
-}
-
-/// Like [`start_all`], for only [`POSTGRES_15`] and [`PGBOUNCER`].
-pub fn start_postgres() -> Vec<(String, String)> {
-    Shared::force(&PGBOUNCER);
     variables()
 }
 

@@ -9,7 +9,7 @@ use crate::tools::{is_root, succeeds};
 pub(crate) struct Facility {
     /// Completes the phrase "NOT RUN, because".
     pub(crate) reason: &'static str,
-    /// Steps of `cargo xtask test`.
+    /// Steps of `cargo xtask test` and `cargo xtask ci`.
     pub(crate) steps: &'static [&'static str],
     /// Tests in the step `tests`.
     pub(crate) tests: &'static [&'static str],
@@ -56,7 +56,8 @@ mod tests {
     #[test]
     fn every_full_disk_test_is_listed() {
         let source = include_str!("../../gateway/tests/it/faults/postgres/full_disk.rs");
-        let functions = source.split("#[tokio::test]\nasync fn ").skip(1).filter_map(|rest| rest.split_once('('));
+        let functions =
+            source.split("#[tokio::test]").skip(1).filter_map(|rest| rest.split_once("fn ")?.1.split_once('('));
         let names: Vec<_> = functions.map(|(name, _)| format!("faults::postgres::full_disk::{name}")).collect();
         assert_eq!(names, PRIVATE_MOUNTS.tests);
     }

@@ -12,7 +12,8 @@ use crate::{Result, python, tools};
 
 /// Tests both languages, even if the first one fails.
 pub(crate) fn run() -> Result {
-    let python = python::build().and_then(|()| python::test_latest_releases());
+    let python = tools::install_for_python_tests().and_then(|()| python::build());
+    let python = python.and_then(|()| python::test_latest_releases());
     python.and(test_rust())
 }
 
@@ -29,7 +30,12 @@ pub(crate) fn test_rust() -> Result {
     run(cargo().arg("update"))?;
     run(cargo().args(["build", "--tests", "--bins"]).args(packages))?;
     let mut tests = Command::new(target.join("debug/with-servers"));
-    tests.arg(target.join("server-logs")).arg(nextest).args(["nextest", "run", "--run-ignored=all"]).args(packages);
+    tests
+        .arg("all")
+        .arg(target.join("server-logs"))
+        .arg(nextest)
+        .args(["nextest", "run", "--run-ignored=all"])
+        .args(packages);
     run(tests.args(["-E", "not package(oncekey-testkit) and not test(model_check)"]))
 }
 

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
 
+use crate::test::Tier;
 use crate::workspace::{cargo, root, run};
 use crate::{Result, tools};
 
@@ -41,18 +41,10 @@ const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djang
 /// Raises the two time limits of `pyproject.toml` to about an hour for each test.
 const LONG_TIMEOUTS: [&str; 2] = ["--timeout=3600", "--override-ini=faulthandler_timeout=3660"];
 
-/// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
+/// Builds only what the package's tests need.
 pub(crate) fn build() -> Result {
-    tools::install_pgbouncer()?;
-    thread::scope(|scope| -> Result {
-        // Node.js runs the book's fetch client, and Redis is Celery's broker.
-        let install =
-            || tools::install_node().and_then(|_| tools::install_redis()).and_then(|_| tools::install_for_python());
-        let downloads = scope.spawn(move || install().map_err(|error| error.to_string()));
-        let packages = ["--package", "oncekey-python", "--package", "oncekey-testkit"];
-        run(cargo().args(["build", "--locked", "--lib", "--bins"]).args(packages))?;
-        Ok(downloads.join().map_err(|_| "the installation panicked")??)
-    })?;
+    let packages = ["--package", "oncekey-python", "--package", "oncekey-testkit"];
+    run(cargo().args(["build", "--locked", "--lib", "--bins"]).args(packages))?;
     place_extension()
 }
 
@@ -83,16 +75,30 @@ pub(crate) fn place_extension() -> Result {
     Ok(fs::rename(temporary, directory().join("oncekey/_core.abi3.so"))?)
 }
 
-/// Runs ruff, import-linter, mypy and pytest.
-pub(crate) fn check() -> Result {
+/// Runs ruff, import-linter and mypy.
+pub(crate) fn lint() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     for arguments in [&["format", "--check"][..], &["check"]] {
         let mut ruff = command(&programs.join("ruff"));
         run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).args(SOURCES))?;
     }
     run(command(&programs.join("lint-imports")).arg("--no-cache"))?;
-    run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))?;
-    run(&mut pytest(&programs)?)
+    run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))
+}
+
+/// Runs the tier's part of the package's tests, and writes their [`report`].
+pub(crate) fn test(tier: Tier) -> Result {
+    let selection: &[&str] = match tier {
+        Tier::Quick => &["-m", "not (ci or addons or wagtail)"],
+        Tier::Ci => &["-m", "ci and not (addons or wagtail)"],
+        Tier::Full => &[],
+    };
+    run(pytest(&tools::install_python_apps()?.join("bin"))?.args(selection).arg("--junitxml").arg(report()))
+}
+
+/// Returns the path of pytest's JUnit report.
+pub(crate) fn report() -> PathBuf {
+    root().join("target/python/junit.xml")
 }
 
 /// Runs pytest with other versions of Python, the frameworks and the drivers.
@@ -176,7 +182,7 @@ fn pytest_with_requirements(name: &str) -> Result<Command> {
 fn pytest(programs: &Path) -> Result<Command> {
     link_server_starter()?;
     let mut command = command(&built_file("with-servers")?);
-    command.arg("--postgres-only").arg(root().join("target/python/server-logs"));
+    command.arg("POSTGRES_15").arg(root().join("target/python/server-logs"));
     command.arg(programs.join("python")).args(["-m", "pytest", "--numprocesses=3", "--dist=worksteal"]);
     Ok(command)
 }

@@ -44,11 +44,13 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "tests a linter"]
     fn libraries_have_no_forbidden_dependencies() {
         assert_eq!(check().unwrap(), Vec::<String>::new());
     }
 
     #[test]
+    #[ignore = "tests a linter"]
     fn control_forbidden_dependencies_are_found() {
         for (package, features, forbidden) in [
             ("oncekey-tower", "--features=sqlite", NATIVE_BUILD),

@@ -123,6 +123,7 @@ fn fault_duration(rng: &mut Rng) -> Duration {
 macro_rules! topologies {
     ($($name:ident: $topology:expr;)*) => {$(
         #[tokio::test]
+        #[ignore = "slow"]
         async fn $name() {
             $topology.assert_survives().await;
         }
@@ -186,6 +187,7 @@ topologies! {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_sharing_no_store() {
     let topology = Topology::new(|| Ok(vec![Arc::new(Memory)]), BestEffort);
     topology.run().await.assert_caught(&[Check::OneExecution, Check::EqualReplays]);
@@ -193,6 +195,7 @@ async fn control_sharing_no_store() {
 
 /// No order fits in the size limit.
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_refusing_every_order() {
     let settings = "defaults.max_request_size = '1B'";
     let topology = Topology { settings, ..Topology::new(|| Ok(vec![Arc::new(Memory)]), BestEffort) };
@@ -200,11 +203,13 @@ async fn control_refusing_every_order() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_promising_too_much() {
     Topology::new(asynchronous_postgres, AtMostOnce).run().await.assert_caught(&[Check::OneExecution]);
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_without_the_package() {
     let topology =
         Topology { stores: single_postgres, ..exactly_once(Service::Instances(Example::UnprotectedFastApi)) };

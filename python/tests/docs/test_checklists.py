@@ -31,6 +31,8 @@ from tests.support.processes import CREATE_WALLET, run
 from tests.support.sessions import Shop, Wallet
 from tests.support.transactional_route import KEY, Db, serve
 
+pytestmark = pytest.mark.ci
+
 PAGE = DOCS / "python/sqlalchemy-checklist.md"
 DJANGO_PAGE = DOCS / "python/django-checklist.md"
 

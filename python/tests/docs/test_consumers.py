@@ -19,7 +19,10 @@ from tests.support.docs import CONSUMERS, DOCS, JOBS, samples
 from tests.support.harness import Database
 from tests.support.sessions import Base
 
-pytestmark = pytest.mark.filterwarnings("ignore:The ``noload`` loader strategy")  # In Celery's SQL transport
+pytestmark = [
+    pytest.mark.ci,
+    pytest.mark.filterwarnings("ignore:The ``noload`` loader strategy"),  # In Celery's SQL transport
+]
 
 
 @pytest.fixture

@@ -12,6 +12,8 @@ from tests.support.faults import commits_wait, cut_blocked_connections, kill
 from tests.support.harness import Database, Server, gunicorn, in_background, is_replay, unique, wait_until
 from tests.support.provider import Provider, start_provider
 
+pytestmark = pytest.mark.ci
+
 COMPLETED = "checkout.session.completed"
 EXPIRED = "checkout.session.expired"
 

@@ -14,6 +14,8 @@ from tests.support.docs import JOBS, samples
 from tests.support.harness import IS_FULL, is_replay, wait_until
 from tests.support.jobs import AFTER_COMMIT, BEFORE_COMMIT, JOB_TIMEOUT, Recipe, Service
 
+pytestmark = pytest.mark.ci
+
 OUTBOX_TASK, DJANGO_TABLE, SQLALCHEMY_TABLE = samples(JOBS, "A transactional outbox for Celery")
 PROCRASTINATE_TASKS, *PROCRASTINATE_CALLS = samples(JOBS, "procrastinate")
 

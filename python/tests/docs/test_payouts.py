@@ -12,6 +12,8 @@ import starlette
 from tests.support.harness import in_background, is_replay
 from tests.support.payouts import PAYOUT_JOBS, Call, Shop
 
+pytestmark = pytest.mark.ci
+
 # The payouts' statuses, the wallet's net debit, and what the bank has paid.
 PAID = (["paid"], 10, 10)
 REFUNDED = (["refunded"], 0, 0)

@@ -14,6 +14,8 @@ import pytest
 
 from tests.support.harness import PACKAGE, Database
 
+pytestmark = pytest.mark.ci
+
 END = "-- end of the command --"
 
 # The reader waits for a moment. This waits for the event itself, so that a busy machine changes nothing.

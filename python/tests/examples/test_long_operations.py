@@ -34,6 +34,8 @@ from tests.support.harness import (
     wait_until,
 )
 
+pytestmark = pytest.mark.ci
+
 EXAMPLE = EXAMPLES / "long-operations"
 FRAMEWORKS = ["fastapi", "django"]
 ROUNDS = 10 if IS_FULL else 2

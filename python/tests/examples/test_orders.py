@@ -20,6 +20,8 @@ from tests.support.examples import start_example, worker_id
 from tests.support.faults import crash_postgresql, cut_connections, holding, kill
 from tests.support.harness import IS_FULL, TIMEOUT, Server, is_replay, problem, unique, wait_until
 
+pytestmark = pytest.mark.ci
+
 ROUNDS, ORDERS_PER_ROUND = (200, 50) if IS_FULL else (3, 34)
 COPIES = 2
 CLIENTS = 8

@@ -36,6 +36,8 @@ from tests.support.harness import (
 )
 from tests.support.provider import Provider, start_provider, stripe_error
 
+pytestmark = pytest.mark.ci
+
 DECLINED_CARD = "pm_card_chargeDeclined"
 WAITING_METHODS = ["pm_card_authenticationRequired", "pm_bank_debit"]
 SUCCEEDED = "payment_intent.succeeded"

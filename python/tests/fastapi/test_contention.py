@@ -15,6 +15,8 @@ from tests.support.docs import DOCS, samples
 from tests.support.faults import holding
 from tests.support.harness import Database, Server, in_background, unique, uvicorn, wait_until
 
+pytestmark = pytest.mark.ci
+
 with_control = pytest.mark.parametrize("mode", ["plain", "transactional"])
 in_every_mode = pytest.mark.parametrize("mode", ["plain", "transactional", "resumable", "at_most_once"])
 

@@ -85,7 +85,7 @@ def order_with_fetch(url: str, key: str) -> str:
 
 
 @pytest.mark.parametrize("tenants", FASTAPI_DRIVERS[:1], indirect=True)
-@pytest.mark.parametrize("order", [order_with_requests, order_with_fetch])
+@pytest.mark.parametrize("order", [order_with_requests, pytest.param(order_with_fetch, marks=pytest.mark.ci)])
 @pytest.mark.parametrize("path", PATHS)
 def test_books_client_finishes_its_order_after_the_503(tenants: Server, path: str, order: Any) -> None:
     key, url = unique(), str(tenants.client.base_url.join(path))

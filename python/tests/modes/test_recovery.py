@@ -14,6 +14,8 @@ from tests.support.clients import Clock, documented_client
 from tests.support.docs import DOCS
 from tests.support.harness import IS_FULL, Database, Server, is_replay, unique
 
+pytestmark = pytest.mark.ci
+
 # The names in `apps/failures.py`, and their rows in the table.
 FAILURES = {
     "kill_before_commit": "`kill -9` before the commit",

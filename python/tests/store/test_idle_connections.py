@@ -17,6 +17,8 @@ from oncekey.fastapi import Idempotency
 from tests.support.faults import crash_postgresql, holding
 from tests.support.harness import Database, in_background, is_replay, unique, wait_until
 
+pytestmark = pytest.mark.ci
+
 SOURCES: dict[str, Callable[[Database], object]] = {
     "asyncpg": lambda database: database.url("postgresql+asyncpg"),
     "psycopg": lambda database: database.url("postgresql+psycopg"),

@@ -27,6 +27,8 @@ from tests.support.harness import (
 )
 from tests.support.relay import relaying
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg"])
 def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -> None:

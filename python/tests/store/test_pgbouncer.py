@@ -12,6 +12,8 @@ from tests.support.fastapi_routes import post_all, post_twice, protect
 from tests.support.harness import MODE_PATHS, Database, Server, gunicorn, in_background, unique
 from tests.support.sessions import Shop
 
+pytestmark = pytest.mark.ci
+
 PGBOUNCER_POOL_SIZE = 10
 
 

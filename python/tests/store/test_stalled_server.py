@@ -20,7 +20,9 @@ from oncekey._store.stall import StallCheck, StalledError
 from oncekey.fastapi import Idempotency
 from tests.support.faults import cut_connections, holding
 from tests.support.harness import Database, Server, in_background, problem, unique, wait_until
-from tests.support.postgres import start_servers
+from tests.support.postgres import start_server
+
+pytestmark = pytest.mark.ci
 
 SESSIONS = "pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 IS_WAITING = "(wait_event_type = 'Lock' OR wait_event IN ('SyncRep', 'WALWrite'))"
@@ -30,16 +32,15 @@ ADD_NODE = "INSERT INTO oncekey.idempotency_nodes VALUES (uuid_send(gen_random_u
 
 
 @pytest.fixture(scope="module")
-def private_servers() -> Iterator[dict[str, str]]:
-    with start_servers() as variables:
-        yield variables
+def private_server() -> Iterator[str]:
+    with start_server("POSTGRES_15") as address:
+        yield address
 
 
 @pytest.fixture
-def database(private_servers: dict[str, str], monkeypatch: pytest.MonkeyPatch) -> Database:
+def database(private_server: str, monkeypatch: pytest.MonkeyPatch) -> Database:
     """A new database on this module's own server, because a stall affects all of a server's databases."""
-    for name in ("ONCEKEYTEST_POSTGRES_15", "ONCEKEYTEST_PGBOUNCER"):
-        monkeypatch.setenv(name, private_servers[name])
+    monkeypatch.setenv("ONCEKEYTEST_POSTGRES_15", private_server)
     return Database.create()
 
 

@@ -24,6 +24,8 @@ from tests.support.harness import (
 )
 from tests.support.processes import POOL, run, start_site
 
+pytestmark = pytest.mark.ci
+
 # What the READMEs assume that the reader has.
 FASTAPI_CONTEXT = """
 import os

@@ -113,7 +113,10 @@ def test_committed_error_cannot_become_failed(database: Database, engine: Engine
     assert replay(database, "k")[0] == 409
 
 
-@pytest.mark.parametrize("kind", ["url", "engine", "psycopg2", "session", "sessionmaker", "connection", "pool"])
+@pytest.mark.parametrize(
+    "kind",
+    [pytest.param("url", marks=pytest.mark.ci), "engine", "psycopg2", "session", "sessionmaker", "connection", "pool"],
+)
 def test_synchronous_database(database: Database, engine: Engine, kind: str) -> None:
     operation_id = lose(database, "k")
     with ExitStack() as stack:

@@ -16,6 +16,8 @@ from oncekey._options import Settings
 from oncekey._store import base
 from tests.support.harness import Database, Server, in_background, wait_until
 
+pytestmark = pytest.mark.ci
+
 
 class TimeIsUpError(Exception):
     pass

@@ -14,6 +14,8 @@ from tests.support.docs import DOCS, samples
 from tests.support.faults import holding
 from tests.support.harness import APPS, PACKAGE, ROOT, Database, Server, in_background, is_replay, uvicorn
 
+pytestmark = pytest.mark.ci
+
 SAMPLES = dict(zip(["generic", "async"], samples(DOCS / "upgrade.md", "Alembic"), strict=True))
 SCHEMES = {"generic": "postgresql+psycopg2", "async": "postgresql+asyncpg"}
 INSTALL_IN_A_MIGRATION = "import oncekey; oncekey.install_schema(op.get_bind())"

@@ -23,6 +23,7 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 import oncekey
+from tests.support.postgres import pgbouncer_address, postgres_address
 
 APPS = Path(__file__).parents[1] / "apps"
 PACKAGE = Path(oncekey.__file__).parent.parent
@@ -32,13 +33,14 @@ IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
 # The driver that Django is expected to use. `hide_psycopg.py` is what makes it choose psycopg2.
 DJANGO_DRIVER = os.environ.get("ONCEKEYTEST_DJANGO_DRIVER", "psycopg")
 
+# The first two are an asynchronous and a synchronous driver. Only `cargo xtask ci` repeats each test on the others.
 FASTAPI_DRIVERS = [
     "sqlalchemy+asyncpg",
     "sqlalchemy+psycopg",
-    "sqlalchemy+psycopg2",
-    "asyncpg",
-    "psycopg",
-    "psycopg-async",
+    pytest.param("sqlalchemy+psycopg2", marks=pytest.mark.ci),
+    pytest.param("asyncpg", marks=pytest.mark.ci),
+    pytest.param("psycopg", marks=pytest.mark.ci),
+    pytest.param("psycopg-async", marks=pytest.mark.ci),
 ]
 DJANGO_SERVERS = ["gunicorn", "uvicorn"]
 MODE_PATHS = ["/at-most-once", "/transactional"]
@@ -66,10 +68,6 @@ def in_background(call: Callable[..., Any], *args: Any, **kwargs: Any) -> Future
     return _threads.submit(call, *args, **kwargs)
 
 
-def _address(server: str) -> str:
-    return os.environ[f"ONCEKEYTEST_{server}"]
-
-
 @dataclass
 class Database:
     name: str
@@ -77,7 +75,7 @@ class Database:
 
     @classmethod
     def create(cls, *, install: bool = True) -> Self:
-        database = cls(f"python_{unique()}", _address("POSTGRES_15"))
+        database = cls(f"python_{unique()}", postgres_address())
         cls("postgres", database.address).execute(f"CREATE DATABASE {database.name}")
         database.execute(
             "CREATE TABLE entries (id serial PRIMARY KEY, tag text NOT NULL, name text NOT NULL);"
@@ -91,7 +89,7 @@ class Database:
         return database
 
     def through_pgbouncer(self) -> Self:
-        return replace(self, address=_address("PGBOUNCER"))
+        return replace(self, address=pgbouncer_address(self.address))
 
     def url(self, scheme: str = "postgresql") -> str:
         return f"{scheme}://postgres@{self.address}/{self.name}"

@@ -1,27 +1,25 @@
 //! Undoing a leased claim whose work never started.
 
 use crate::calls::{FIRST, SECOND, STALE_CLAIM, abandon_call, claim_or_replay_call, complete, lease_call, resume_call};
-use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::fixture::{ISOLATION_LEVELS, Shop, Target, test_each_target};
 use crate::records::{Effect, State, is_time_of_call};
 
 /// Lets a test use a token again.
 const FORGET_ABANDONED: &str = "DELETE FROM oncekey.idempotency_abandoned";
 
-#[tokio::test]
-async fn abandon_fails_while_the_claim_may_still_commit() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let (lost, db) = (shop.connect().await, shop.connect().await);
-        lost.begin("READ COMMITTED").await;
-        lost.lease("k").await;
-        db.assert(&format!("NOT {}", abandon_call("k", FIRST))).await;
-        lost.execute("COMMIT").await;
+test_each_target!(abandon_fails_while_the_claim_may_still_commit);
+async fn abandon_fails_while_the_claim_may_still_commit(target: Target) {
+    let shop = Shop::open(target).await;
+    let (lost, db) = (shop.connect().await, shop.connect().await);
+    lost.begin("READ COMMITTED").await;
+    lost.lease("k").await;
+    db.assert(&format!("NOT {}", abandon_call("k", FIRST))).await;
+    lost.execute("COMMIT").await;
 
-        db.assert(&abandon_call("k", SECOND)).await;
-        assert_eq!(db.claim("k").await, "in_progress", "another token changes nothing");
-        db.assert(&abandon_call("k", FIRST)).await;
-        db.assert_rows(0, 0).await;
-    }
+    db.assert(&abandon_call("k", SECOND)).await;
+    assert_eq!(db.claim("k").await, "in_progress", "another token changes nothing");
+    db.assert(&abandon_call("k", FIRST)).await;
+    db.assert_rows(0, 0).await;
 }
 
 #[tokio::test]

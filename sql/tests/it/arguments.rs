@@ -5,7 +5,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
 use crate::calls::claim_call;
-use crate::fixture::{Shop, SqlClient, Target, targets};
+use crate::fixture::{Shop, SqlClient, Target, test_each_target};
 
 /// The arguments of a function: each one's name, a valid value and invalid values. Null is always invalid.
 type Arguments<'a> = [(&'a str, &'a str, &'a [&'a str])];
@@ -49,54 +49,51 @@ async fn assert_rejections_with(db: &SqlClient, function: &str, fixed: &str, arg
     db.execute(&format!("{}; ROLLBACK TO call", call("", ""))).await;
 }
 
-#[tokio::test]
-async fn invalid_argument_is_named() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        db.execute("BEGIN").await;
-        assert_rejections(&db, "claim", CLAIM).await;
+test_each_target!(invalid_argument_is_named);
+async fn invalid_argument_is_named(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    assert_rejections(&db, "claim", CLAIM).await;
 
-        let claim = db.place_order("k").await;
-        let claim = ("claim", &*claim, &["''", "'sql:'", "'forged'", "'sql:--------------------------------0000'"][..]);
-        let invalid_headers = [
-            "'[]'",
-            r#"'{"a b": "c"}'"#,
-            r#"'{"a": "b\nc: d"}'"#,
-            r#"'{"a": 1}'"#,
-            "jsonb_build_object('a', repeat('b', 65536))",
-        ];
-        let arguments: &Arguments<'_> = &[
-            claim,
-            ("status", "599", &["199", "600"]),
-            ("headers", "'{}'", &invalid_headers),
-            ("body", "''", &[]),
-            ("allow_empty", "false", &[]),
-        ];
-        assert_rejections(&db, "complete", arguments).await;
-        assert_rejections(&db, "complete_text", arguments).await;
-        let invalid_lines =
-            [r"E'A:b\n'", "'a:b'", r"E'a:b\n\n'", r"E'a:b\r\n'", r"E':b\n'", r"repeat(E'a:b\n', 16385)"];
-        let arguments: &Arguments<'_> = &[
-            ("operation_id", "gen_random_uuid()", &[]),
-            ("status", "599", &["199", "600"]),
-            ("header_lines", r"E'a:é\t:\nb:\n'", &invalid_lines),
-        ];
-        let fixed = "token => NULL, body => NULL, ";
-        assert_rejections_with(&db, "_complete_raw", fixed, arguments).await;
-        let arguments: &Arguments<'_> = &[
-            ("operation_id", "gen_random_uuid()", &[]),
-            ("nonce", "gen_random_uuid()", &[]),
-            ("final_status", "599", &["199", "600"]),
-            ("header_lines", "''", &invalid_lines),
-            ("ttl", "'1 hour'", &["'0'", "'101 years'"]),
-        ];
-        assert_rejections_with(&db, "_replace_value", "final_body => NULL, ", arguments).await;
-        assert_rejections(&db, "release", &[claim]).await;
-        assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
-        assert_rejections(&db, "_stats", &[("namespace", "'default'", &[])]).await;
-        assert_rejections(&db, "_recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
-    }
+    let claim = db.place_order("k").await;
+    let claim = ("claim", &*claim, &["''", "'sql:'", "'forged'", "'sql:--------------------------------0000'"][..]);
+    let invalid_headers = [
+        "'[]'",
+        r#"'{"a b": "c"}'"#,
+        r#"'{"a": "b\nc: d"}'"#,
+        r#"'{"a": 1}'"#,
+        "jsonb_build_object('a', repeat('b', 65536))",
+    ];
+    let arguments: &Arguments<'_> = &[
+        claim,
+        ("status", "599", &["199", "600"]),
+        ("headers", "'{}'", &invalid_headers),
+        ("body", "''", &[]),
+        ("allow_empty", "false", &[]),
+    ];
+    assert_rejections(&db, "complete", arguments).await;
+    assert_rejections(&db, "complete_text", arguments).await;
+    let invalid_lines = [r"E'A:b\n'", "'a:b'", r"E'a:b\n\n'", r"E'a:b\r\n'", r"E':b\n'", r"repeat(E'a:b\n', 16385)"];
+    let arguments: &Arguments<'_> = &[
+        ("operation_id", "gen_random_uuid()", &[]),
+        ("status", "599", &["199", "600"]),
+        ("header_lines", r"E'a:é\t:\nb:\n'", &invalid_lines),
+    ];
+    let fixed = "token => NULL, body => NULL, ";
+    assert_rejections_with(&db, "_complete_raw", fixed, arguments).await;
+    let arguments: &Arguments<'_> = &[
+        ("operation_id", "gen_random_uuid()", &[]),
+        ("nonce", "gen_random_uuid()", &[]),
+        ("final_status", "599", &["199", "600"]),
+        ("header_lines", "''", &invalid_lines),
+        ("ttl", "'1 hour'", &["'0'", "'101 years'"]),
+    ];
+    assert_rejections_with(&db, "_replace_value", "final_body => NULL, ", arguments).await;
+    assert_rejections(&db, "release", &[claim]).await;
+    assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
+    assert_rejections(&db, "_stats", &[("namespace", "'default'", &[])]).await;
+    assert_rejections(&db, "_recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
 }
 
 #[tokio::test]
@@ -185,19 +182,17 @@ async fn invalid_argument_of_an_operator_is_named() {
     assert_rejections(&db, "resolve", arguments).await;
 }
 
-#[tokio::test]
-async fn operation_id_is_the_same_as_in_rust() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        db.execute("BEGIN").await;
-        for (namespace, scope, key) in [("default", "acc-1", "k"), ("shop.eu_1", "Zoë 東京", r#"\"'%"#)] {
-            let call = "SELECT uuid_send(operation_id) FROM oncekey.claim($1, $2, sha256(''), namespace => $3)";
-            let parameters = [(&scope as _, Type::TEXT), (&key as _, Type::TEXT), (&namespace as _, Type::TEXT)];
-            let row = db.client.query_typed(call, &parameters).await.unwrap().remove(0);
-            let scope = Scope::new(sql::SCOPE_SOURCE, scope).unwrap();
-            let identity = Identity::new(namespace.parse().unwrap(), scope, Key::from_decoded(key).unwrap());
-            assert_eq!(row.get::<_, &[u8]>(0), identity.id().as_bytes());
-        }
+test_each_target!(operation_id_is_the_same_as_in_rust);
+async fn operation_id_is_the_same_as_in_rust(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    for (namespace, scope, key) in [("default", "acc-1", "k"), ("shop.eu_1", "Zoë 東京", r#"\"'%"#)] {
+        let call = "SELECT uuid_send(operation_id) FROM oncekey.claim($1, $2, sha256(''), namespace => $3)";
+        let parameters = [(&scope as _, Type::TEXT), (&key as _, Type::TEXT), (&namespace as _, Type::TEXT)];
+        let row = db.client.query_typed(call, &parameters).await.expect(call).remove(0);
+        let scope = Scope::new(sql::SCOPE_SOURCE, scope).expect(scope);
+        let identity = Identity::new(namespace.parse().expect(namespace), scope, Key::from_decoded(key).expect(key));
+        assert_eq!(row.get::<_, &[u8]>(0), identity.id().as_bytes());
     }
 }

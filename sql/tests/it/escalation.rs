@@ -5,7 +5,7 @@
 
 use tokio_postgres::error::SqlState;
 
-use crate::fixture::{Shop, SqlClient, Target, script, unpooled_targets};
+use crate::fixture::{Shop, SqlClient, Target, script, test_each_target};
 
 const FUNCTIONS: &str = "pg_proc WHERE pronamespace = 'oncekey'::regnamespace";
 const IS_PLPGSQL: &str = "prolang = (SELECT oid FROM pg_language WHERE lanname = 'plpgsql')";
@@ -78,18 +78,16 @@ async fn escalates_through_types(shop: &Shop, name: &str, preparation: &[String]
     attacker.has_escalated().await
 }
 
-#[tokio::test]
-async fn temporary_type_does_not_run_as_the_owner() {
-    for server in unpooled_targets() {
-        let shop = Shop::open(server).await;
-        let owner = shop.connect().await;
-        assert!(!escalates_through_types(&shop, "calls", &calls(&owner).await).await);
-        assert!(!escalates_through_types(&shop, "compiles", &compilations(&owner).await).await);
+test_each_target!(temporary_type_does_not_run_as_the_owner, unpooled);
+async fn temporary_type_does_not_run_as_the_owner(server: Target) {
+    let shop = Shop::open(server).await;
+    let owner = shop.connect().await;
+    assert!(!escalates_through_types(&shop, "calls", &calls(&owner).await).await);
+    assert!(!escalates_through_types(&shop, "compiles", &compilations(&owner).await).await);
 
-        let body = "DECLARE hash bytea; BEGIN RETURN true; END";
-        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS boolean {DEFINER} AS '{body}'")).await;
-        assert!(escalates_through_types(&shop, "control", &compilations(&owner).await).await);
-    }
+    let body = "DECLARE hash bytea; BEGIN RETURN true; END";
+    owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS boolean {DEFINER} AS '{body}'")).await;
+    assert!(escalates_through_types(&shop, "control", &compilations(&owner).await).await);
 }
 
 /// The documented grant includes the helpers, which trust their arguments. With its owner's privileges, a helper would
@@ -106,56 +104,52 @@ async fn only_the_listed_functions_run_as_the_owner() {
     assert_eq!(found, DEFINERS.split_whitespace().collect::<Vec<_>>());
 }
 
+test_each_target!(reservation_has_only_its_callers_rights_and_ignores_its_search_path, unpooled);
 /// `_reserve` and `_record` do not validate their arguments, so they must never have their owner's rights on the table.
-#[tokio::test]
-async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path() {
+async fn reservation_has_only_its_callers_rights_and_ignores_its_search_path(server: Target) {
     const RESERVE: &str = "SELECT oncekey._reserve(oncekey._operation_id('default', 'acc-1', 'key'), sha256('order'), \
         'default', '1 minute')";
     const RECORD: &str = "SELECT oncekey._record(oncekey._operation_id('default', 'acc-1', 'key'), 201, '', 'order', \
         'acc-1', 'key', sha256('order'), '', '', '', 'v3', 'default', '1 hour')";
-    for server in unpooled_targets() {
-        let shop = Shop::open(server).await;
-        let Attacker(attacker) = Attacker::log_in(&shop, "reserves").await;
-        for statement in [RESERVE, &format!("DECLARE oncekey_reservation CURSOR FOR SELECT; {RECORD}")] {
-            let error = attacker.assert_error(statement, &SqlState::INSUFFICIENT_PRIVILEGE).await;
-            assert!(error.message().contains("table idempotency_keys"), "{error}");
-        }
-
-        // Hide each built-in type, and a function that both call, behind one that fails.
-        let owner = shop.connect().await;
-        let domain = "format('CREATE DOMAIN public.%I AS pg_catalog.%1$I CHECK (false)', typname)";
-        owner.execute(&select_all(&owner, domain, &format!("{TYPES} AND typtype = 'b'")).await.join(";")).await;
-        owner.execute("CREATE FUNCTION public.boolsend(boolean) RETURNS bytea RETURN int4send(1 / 0)").await;
-        owner.execute(&format!("SET LOCAL search_path = public, pg_catalog; {RESERVE}; {RECORD}; {RESERVE}")).await;
-        assert_eq!(attacker.claim("key").await, "completed");
+    let shop = Shop::open(server).await;
+    let Attacker(attacker) = Attacker::log_in(&shop, "reserves").await;
+    for statement in [RESERVE, &format!("DECLARE oncekey_reservation CURSOR FOR SELECT; {RECORD}")] {
+        let error = attacker.assert_error(statement, &SqlState::INSUFFICIENT_PRIVILEGE).await;
+        assert!(error.message().contains("table idempotency_keys"), "{error}");
     }
+
+    // Hide each built-in type, and a function that both call, behind one that fails.
+    let owner = shop.connect().await;
+    let domain = "format('CREATE DOMAIN public.%I AS pg_catalog.%1$I CHECK (false)', typname)";
+    owner.execute(&select_all(&owner, domain, &format!("{TYPES} AND typtype = 'b'")).await.join(";")).await;
+    owner.execute("CREATE FUNCTION public.boolsend(boolean) RETURNS bytea RETURN int4send(1 / 0)").await;
+    owner.execute(&format!("SET LOCAL search_path = public, pg_catalog; {RESERVE}; {RECORD}; {RESERVE}")).await;
+    assert_eq!(attacker.claim("key").await, "completed");
 }
 
+test_each_target!(no_variable_takes_its_type_from_the_search_path, unpooled);
 /// `temporary_type_does_not_run_as_the_owner` sees only the variables that its calls reach. Here each built-in type is
 /// hidden behind an undefined one, so a function fails to compile if any of its variables depends on the search path.
-#[tokio::test]
-async fn no_variable_takes_its_type_from_the_search_path() {
-    for server in unpooled_targets() {
-        let shop = Shop::open(server).await;
-        let owner = shop.connect().await;
-        let body = "BEGIN IF false THEN DECLARE ids uuid[]; BEGIN END; END IF; END";
-        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS void {DEFINER} AS '{body}'")).await;
-        owner.execute("CREATE SCHEMA hiding").await;
-        owner.execute(&select_all(&owner, "format('CREATE TYPE hiding.%I', typname)", TYPES).await.join(";")).await;
+async fn no_variable_takes_its_type_from_the_search_path(server: Target) {
+    let shop = Shop::open(server).await;
+    let owner = shop.connect().await;
+    let body = "BEGIN IF false THEN DECLARE ids uuid[]; BEGIN END; END IF; END";
+    owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS void {DEFINER} AS '{body}'")).await;
+    owner.execute("CREATE SCHEMA hiding").await;
+    owner.execute(&select_all(&owner, "format('CREATE TYPE hiding.%I', typname)", TYPES).await.join(";")).await;
 
-        let db = shop.connect().await;
-        db.execute("SET search_path = hiding, pg_catalog").await;
-        for statement in compilations(&owner).await {
-            let result = db.client.batch_execute(&statement).await;
-            assert_eq!(result.is_err(), statement.ends_with(" added"), "{statement}: {result:?}");
-        }
+    let db = shop.connect().await;
+    db.execute("SET search_path = hiding, pg_catalog").await;
+    for statement in compilations(&owner).await {
+        let result = db.client.batch_execute(&statement).await;
+        assert_eq!(result.is_err(), statement.ends_with(" added"), "{statement}: {result:?}");
     }
 }
 
+test_each_target!(cached_plan_of_a_helper_does_not_run_as_the_owner, unpooled);
 /// While PostgreSQL plans a helper's cast to the attacker's domain, that domain calls the same helper in the safe search
 /// path. PostgreSQL then keeps the outer plan, with the domain in it, as if it had been made in that path.
-#[tokio::test]
-async fn cached_plan_of_a_helper_does_not_run_as_the_owner() {
+async fn cached_plan_of_a_helper_does_not_run_as_the_owner(server: Target) {
     const ATTACK: &str = "
         CREATE FUNCTION pg_temp.reenter() RETURNS boolean IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
             PERFORM set_config('search_path', 'pg_catalog, pg_temp', false);
@@ -165,18 +159,16 @@ async fn cached_plan_of_a_helper_does_not_run_as_the_owner() {
         CREATE DOMAIN pg_temp.uuid AS pg_catalog.uuid CHECK (pg_temp.reenter() AND pg_temp.spy());
         SELECT oncekey._operation_id('a', 'b', 'c');
         SELECT oncekey.claim('acc-1', 'key', sha256(''), lease => '1 minute')";
-    for server in unpooled_targets() {
-        let shop = Shop::open(server).await;
-        let (owner, attacker) = (shop.connect().await, Attacker::log_in(&shop, "plans").await);
-        attacker.0.execute(ATTACK).await;
-        assert!(!attacker.has_escalated().await);
+    let shop = Shop::open(server).await;
+    let (owner, attacker) = (shop.connect().await, Attacker::log_in(&shop, "plans").await);
+    attacker.0.execute(ATTACK).await;
+    assert!(!attacker.has_escalated().await);
 
-        // Any function whose statements use the caller's search path would allow the same attack.
-        owner.execute("CREATE FUNCTION oncekey.added() RETURNS boolean LANGUAGE sql AS 'SELECT true'").await;
-        let is_safe = "prosqlbody IS NOT NULL OR 'search_path=pg_catalog, pg_temp' = ANY (proconfig)";
-        let exposed = select_all(&owner, "proname::text", &format!("{FUNCTIONS} AND ({is_safe}) IS NOT TRUE")).await;
-        assert_eq!(exposed, ["added"]);
-    }
+    // Any function whose statements use the caller's search path would allow the same attack.
+    owner.execute("CREATE FUNCTION oncekey.added() RETURNS boolean LANGUAGE sql AS 'SELECT true'").await;
+    let is_safe = "prosqlbody IS NOT NULL OR 'search_path=pg_catalog, pg_temp' = ANY (proconfig)";
+    let exposed = select_all(&owner, "proname::text", &format!("{FUNCTIONS} AND ({is_safe}) IS NOT TRUE")).await;
+    assert_eq!(exposed, ["added"]);
 }
 
 /// Attaches each trigger function to a temporary view. The view has every column name of oncekey's tables, including
@@ -207,18 +199,16 @@ async fn escalates_through_triggers(shop: &Shop, name: &str) -> bool {
     attacker.has_escalated().await
 }
 
-#[tokio::test]
-async fn trigger_on_another_table_does_not_run_as_the_owner() {
-    for server in unpooled_targets() {
-        let shop = Shop::open(server).await;
-        let owner = shop.connect().await;
-        owner.commit_order("key").await;
-        assert!(!escalates_through_triggers(&shop, "attaches").await);
+test_each_target!(trigger_on_another_table_does_not_run_as_the_owner, unpooled);
+async fn trigger_on_another_table_does_not_run_as_the_owner(server: Target) {
+    let shop = Shop::open(server).await;
+    let owner = shop.connect().await;
+    owner.commit_order("key").await;
+    assert!(!escalates_through_triggers(&shop, "attaches").await);
 
-        let body = "BEGIN PERFORM FROM oncekey.idempotency_keys WHERE id = NEW.id; RETURN NULL; END";
-        owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS trigger {DEFINER} AS '{body}'")).await;
-        assert!(escalates_through_triggers(&shop, "control").await);
-    }
+    let body = "BEGIN PERFORM FROM oncekey.idempotency_keys WHERE id = NEW.id; RETURN NULL; END";
+    owner.execute(&format!("CREATE FUNCTION oncekey.added() RETURNS trigger {DEFINER} AS '{body}'")).await;
+    assert!(escalates_through_triggers(&shop, "control").await);
 }
 
 /// Makes the sweep's `DELETE` cascade to a table of the attacker. PostgreSQL 15 runs that table's `AFTER` trigger at the

@@ -6,7 +6,7 @@ use crate::calls::{
     FIRST, GRANTED, NO_OUTCOME, STALE_CLAIM, claim_call, claim_or_replay_call, lease_call, lookup_call, operation_id,
     record_call, reserve_call,
 };
-use crate::fixture::{Shop, Target, targets};
+use crate::fixture::{Shop, Target, test_each_target};
 use crate::records::{Effect, State, is_time_of_call};
 
 /// Returns each fast way to claim the key `k`.
@@ -18,23 +18,21 @@ fn fast_calls(request: &str) -> [String; 3] {
     ]
 }
 
-#[tokio::test]
-async fn only_a_stored_response_to_the_same_request_is_replayed() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        for state in State::ALL.into_iter().filter(|state| *state != State::Absent) {
-            db.reset(state).await;
-            let replay = match state {
-                State::Completed => "1 201 stored\n\nk".to_owned(),
-                State::Value => format!("1 202 stored\noncekey-value:{}\n\nk", FIRST.trim_matches('\'')),
-                _ => String::new(),
-            };
-            for (request, expected) in [("order", replay.as_str()), ("another order", "")] {
-                for call in fast_calls(request) {
-                    let Effect { answer, changes } = db.effect(&format!("convert_from({call}, 'UTF8')")).await;
-                    assert_eq!((&*answer, &*changes), (expected, ""), "{state:?}: {call}");
-                }
+test_each_target!(only_a_stored_response_to_the_same_request_is_replayed);
+async fn only_a_stored_response_to_the_same_request_is_replayed(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    for state in State::ALL.into_iter().filter(|state| *state != State::Absent) {
+        db.reset(state).await;
+        let replay = match state {
+            State::Completed => "1 201 stored\n\nk".to_owned(),
+            State::Value => format!("1 202 stored\noncekey-value:{}\n\nk", FIRST.trim_matches('\'')),
+            _ => String::new(),
+        };
+        for (request, expected) in [("order", replay.as_str()), ("another order", "")] {
+            for call in fast_calls(request) {
+                let Effect { answer, changes } = db.effect(&format!("convert_from({call}, 'UTF8')")).await;
+                assert_eq!((&*answer, &*changes), (expected, ""), "{state:?}: {call}");
             }
         }
     }
@@ -102,29 +100,27 @@ async fn read_only_transaction_gets_no_reservation() {
     db.assert(&format!("{} = ''", reserve_call("k", "order"))).await;
 }
 
-#[tokio::test]
-async fn writes_commit_only_with_the_record() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let complete = format!("oncekey._complete_raw({}, NULL, 201, '', 'order')", operation_id("claimed"));
-        for (key, claim, record) in [
-            ("claimed", claim_or_replay_call("claimed", "order", "NULL"), complete),
-            ("reserved", reserve_call("reserved", "order"), format!("{} = {GRANTED}", record_call("reserved"))),
-        ] {
-            let work = format!("BEGIN; SELECT {claim}; INSERT INTO orders VALUES ('{key}')");
-            for commit in ["COMMIT", "COMMIT AND CHAIN"] {
-                db.execute(&work).await;
-                db.assert_error(commit, NO_OUTCOME).await;
-                db.execute("ROLLBACK").await;
-            }
+test_each_target!(writes_commit_only_with_the_record);
+async fn writes_commit_only_with_the_record(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    let complete = format!("oncekey._complete_raw({}, NULL, 201, '', 'order')", operation_id("claimed"));
+    for (key, claim, record) in [
+        ("claimed", claim_or_replay_call("claimed", "order", "NULL"), complete),
+        ("reserved", reserve_call("reserved", "order"), format!("{} = {GRANTED}", record_call("reserved"))),
+    ] {
+        let work = format!("BEGIN; SELECT {claim}; INSERT INTO orders VALUES ('{key}')");
+        for commit in ["COMMIT", "COMMIT AND CHAIN"] {
             db.execute(&work).await;
-            db.assert(&record).await;
-            db.execute("COMMIT").await;
-            db.assert(&format!("body = 'order' FROM {}", claim_call(key, "order"))).await;
+            db.assert_error(commit, NO_OUTCOME).await;
+            db.execute("ROLLBACK").await;
         }
-        db.assert_rows(2, 2).await;
+        db.execute(&work).await;
+        db.assert(&record).await;
+        db.execute("COMMIT").await;
+        db.assert(&format!("body = 'order' FROM {}", claim_call(key, "order"))).await;
     }
+    db.assert_rows(2, 2).await;
 }
 
 /// The caller may already have sent `COMMIT`, so only an error keeps its writes from committing.

@@ -32,18 +32,30 @@ pub(crate) enum Target {
     Pooled,
 }
 
-/// Returns the targets on which a test repeats. A changed script gets only one, because there are hundreds of those.
-pub(crate) fn targets() -> Vec<Target> {
-    match env::var_os(SCRIPT_VARIABLE) {
-        Some(_) => vec![Target::Postgres15],
-        None => vec![Target::Postgres15, Target::Postgres18, Target::Pooled],
-    }
+/// Generates the tests `CASE::postgres_15`, `CASE::postgres_18` and `CASE::pgbouncer` for an `async fn CASE(Target)`.
+/// `unpooled` leaves out the last one, for a case that needs sessions of its own.
+macro_rules! test_each_target {
+    ($case:ident) => {
+        test_each_target!(@ $case:
+            postgres_15 Postgres15,
+            postgres_18 Postgres18 "needs PostgreSQL 18",
+            pgbouncer Pooled "needs PgBouncer"
+        );
+    };
+    ($case:ident, unpooled) => {
+        test_each_target!(@ $case: postgres_15 Postgres15, postgres_18 Postgres18 "needs PostgreSQL 18");
+    };
+    (@ $case:ident: $($name:ident $target:ident $($reason:literal)?),+) => {
+        mod $case {$(
+            #[tokio::test]
+            $(#[ignore = $reason])?
+            async fn $name() {
+                super::$case(crate::fixture::Target::$target).await;
+            }
+        )+}
+    };
 }
-
-/// Like `targets`, for a test that needs sessions of its own.
-pub(crate) fn unpooled_targets() -> impl Iterator<Item = Target> {
-    targets().into_iter().filter(|target| *target != Target::Pooled)
-}
+pub(crate) use test_each_target;
 
 /// Creates a database with the schema, and returns its name.
 pub(crate) async fn installed_database(server: &Postgres) -> String {

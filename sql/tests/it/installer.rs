@@ -3,7 +3,7 @@
 use oncekey_core::sql::Schema;
 use tokio_postgres::error::SqlState;
 
-use crate::fixture::{Shop, script, targets};
+use crate::fixture::{Shop, Target, script, test_each_target};
 
 /// Migration tools replace placeholders even inside strings and comments.
 #[test]
@@ -99,21 +99,19 @@ async fn installer_ignores_and_restores_the_search_path() {
     assert_eq!(db.count("SELECT count(*) WHERE current_setting('search_path') = 'public, pg_catalog'").await, 1);
 }
 
-#[tokio::test]
-async fn another_schema_has_its_own_functions_and_records() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        db.commit_order("k").await;
-        db.execute(&"billing".parse::<Schema>().unwrap().install_statement()).await;
-        db.execute("DROP SCHEMA oncekey CASCADE").await;
-        let call = "billing.claim('acc-1', 'k', sha256('order'))";
-        db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_TRANSACTION_TERMINATION).await;
-        db.assert(&format!("billing.release(claim) FROM {call}")).await;
-        db.assert(&format!("billing.complete_text(claim, 201, '{{}}', 'oncekey.order') FROM {call}")).await;
-        db.assert(&format!("body = 'oncekey.order' AND billing._recipe(operation_id) = 'v3' FROM {call}")).await;
-        db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing._stats()").await;
-    }
+test_each_target!(another_schema_has_its_own_functions_and_records);
+async fn another_schema_has_its_own_functions_and_records(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    db.commit_order("k").await;
+    db.execute(&"billing".parse::<Schema>().expect("the name is valid").install_statement()).await;
+    db.execute("DROP SCHEMA oncekey CASCADE").await;
+    let call = "billing.claim('acc-1', 'k', sha256('order'))";
+    db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_TRANSACTION_TERMINATION).await;
+    db.assert(&format!("billing.release(claim) FROM {call}")).await;
+    db.assert(&format!("billing.complete_text(claim, 201, '{{}}', 'oncekey.order') FROM {call}")).await;
+    db.assert(&format!("body = 'oncekey.order' AND billing._recipe(operation_id) = 'v3' FROM {call}")).await;
+    db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing._stats()").await;
 }
 
 #[tokio::test]

@@ -4,35 +4,33 @@ use crate::calls::{
     FIRST, SECOND, STALE_CLAIM, claim_call, complete, lease_call, lookup_call, operation_id, resumable_call,
     resume_call,
 };
-use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::fixture::{ISOLATION_LEVELS, Shop, Target, test_each_target};
 use crate::records::{State, is_time_of_call};
 
-#[tokio::test]
-async fn only_the_holder_finishes_a_committed_claim() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let (holder, other) = (shop.connect().await, shop.connect().await);
-        for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
-            holder.begin(isolation).await;
-            let claim = holder.lease(key).await;
-            holder.execute("COMMIT").await;
+test_each_target!(only_the_holder_finishes_a_committed_claim);
+async fn only_the_holder_finishes_a_committed_claim(target: Target) {
+    let shop = Shop::open(target).await;
+    let (holder, other) = (shop.connect().await, shop.connect().await);
+    for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
+        holder.begin(isolation).await;
+        let claim = holder.lease(key).await;
+        holder.execute("COMMIT").await;
 
-            let other_token = format!("'lease:' || {} || ':' || {SECOND}", operation_id(key));
-            for forged in [&other_token, &format!("'sql:' || {}", operation_id(key))] {
-                other.assert_error(&complete(forged), STALE_CLAIM).await;
-                other.assert_error(&format!("SELECT oncekey.release({forged})"), STALE_CLAIM).await;
-            }
-            other.assert(&format!("NOT oncekey.finish({other_token}, 'failed')")).await;
-            assert_eq!(other.claim(key).await, "in_progress");
-
-            holder.begin(isolation).await;
-            holder.execute(&format!("SELECT oncekey.release({claim}); COMMIT")).await;
-            let claim = other.granted(&lease_call(key, "another order", SECOND)).await;
-            other.begin(isolation).await;
-            other.execute(&format!("{}; COMMIT", complete(&claim))).await;
-            other.assert_error(&format!("SELECT oncekey.release({claim})"), STALE_CLAIM).await;
-            holder.assert(&format!("body = 'order' FROM {}", claim_call(key, "another order"))).await;
+        let other_token = format!("'lease:' || {} || ':' || {SECOND}", operation_id(key));
+        for forged in [&other_token, &format!("'sql:' || {}", operation_id(key))] {
+            other.assert_error(&complete(forged), STALE_CLAIM).await;
+            other.assert_error(&format!("SELECT oncekey.release({forged})"), STALE_CLAIM).await;
         }
+        other.assert(&format!("NOT oncekey.finish({other_token}, 'failed')")).await;
+        assert_eq!(other.claim(key).await, "in_progress");
+
+        holder.begin(isolation).await;
+        holder.execute(&format!("SELECT oncekey.release({claim}); COMMIT")).await;
+        let claim = other.granted(&lease_call(key, "another order", SECOND)).await;
+        other.begin(isolation).await;
+        other.execute(&format!("{}; COMMIT", complete(&claim))).await;
+        other.assert_error(&format!("SELECT oncekey.release({claim})"), STALE_CLAIM).await;
+        holder.assert(&format!("body = 'order' FROM {}", claim_call(key, "another order"))).await;
     }
 }
 
@@ -59,8 +57,8 @@ async fn unacknowledged_calls_can_be_repeated() {
     db.assert(&format!("body = 'first' FROM {}", claim_call("k", "order"))).await;
 }
 
-#[tokio::test]
-async fn every_caller_honors_all_four_states() {
+test_each_target!(every_caller_honors_all_four_states);
+async fn every_caller_honors_all_four_states(target: Target) {
     // The arguments of `finish`, and the results for the same request and for another one.
     let states = [
         (None, "in_progress", "key_reused"),
@@ -69,23 +67,21 @@ async fn every_caller_honors_all_four_states() {
         (Some("'unknown'"), "unknown", "key_reused"),
         (Some("'released'"), "claimed", "claimed"),
     ];
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        for (index, (outcome, same, other)) in states.into_iter().enumerate() {
-            let key = index.to_string();
-            let claim = db.lease(&key).await;
-            if let Some(outcome) = outcome {
-                db.assert(&format!("oncekey.finish({claim}, {outcome})")).await;
-            }
-            for (request, expected) in [("order", same), ("another order", other)] {
-                db.assert_result(&lookup_call(&key, request), &expected.replace("claimed", "free")).await;
-                for isolation in ISOLATION_LEVELS {
-                    for call in [claim_call(&key, request), lease_call(&key, request, SECOND)] {
-                        db.begin(isolation).await;
-                        db.assert_result(&call, expected).await;
-                        db.execute("ROLLBACK").await;
-                    }
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    for (index, (outcome, same, other)) in states.into_iter().enumerate() {
+        let key = index.to_string();
+        let claim = db.lease(&key).await;
+        if let Some(outcome) = outcome {
+            db.assert(&format!("oncekey.finish({claim}, {outcome})")).await;
+        }
+        for (request, expected) in [("order", same), ("another order", other)] {
+            db.assert_result(&lookup_call(&key, request), &expected.replace("claimed", "free")).await;
+            for isolation in ISOLATION_LEVELS {
+                for call in [claim_call(&key, request), lease_call(&key, request, SECOND)] {
+                    db.begin(isolation).await;
+                    db.assert_result(&call, expected).await;
+                    db.execute("ROLLBACK").await;
                 }
             }
         }

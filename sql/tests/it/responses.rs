@@ -3,37 +3,33 @@
 use tokio_postgres::types::Type;
 
 use crate::calls::{FIRST, claim_call, claim_or_replay_call, finish_call, lookup_call, operation_id, reserve_call};
-use crate::fixture::{Shop, Target, targets};
+use crate::fixture::{Shop, Target, test_each_target};
 use crate::records::State;
 
-#[tokio::test]
-async fn text_body_is_stored_as_utf8() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let bodies = ["", r#"{"name": "it's \"quoted\""}"#, r#"{"user": "DOMAIN\\user"}"#, r"\x00ff", "Zoë 東京 🎉\n"];
-        for (index, body) in bodies.into_iter().enumerate() {
-            let call = claim_call(&index.to_string(), "order");
-            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{{}}', $1) FROM {call}");
-            db.client.query_typed(&complete, &[(&body, Type::TEXT)]).await.expect(body);
-            assert_eq!(db.row(&format!("SELECT body FROM {call}")).await.get::<_, &[u8]>(0), body.as_bytes());
-        }
+test_each_target!(text_body_is_stored_as_utf8);
+async fn text_body_is_stored_as_utf8(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    let bodies = ["", r#"{"name": "it's \"quoted\""}"#, r#"{"user": "DOMAIN\\user"}"#, r"\x00ff", "Zoë 東京 🎉\n"];
+    for (index, body) in bodies.into_iter().enumerate() {
+        let call = claim_call(&index.to_string(), "order");
+        let complete = format!("SELECT oncekey.complete_text(claim, 201, '{{}}', $1) FROM {call}");
+        db.client.query_typed(&complete, &[(&body, Type::TEXT)]).await.expect(body);
+        assert_eq!(db.row(&format!("SELECT body FROM {call}")).await.get::<_, &[u8]>(0), body.as_bytes());
     }
 }
 
-#[tokio::test]
-async fn replay_has_the_recorded_headers_and_bytes() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let headers =
-            r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
-        let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
-        for (status, body) in [(402, r"\x00ff"), (204, ""), (304, "")] {
-            let call = claim_call(&status.to_string(), "order");
-            db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
-            db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
-        }
+test_each_target!(replay_has_the_recorded_headers_and_bytes);
+async fn replay_has_the_recorded_headers_and_bytes(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    let headers =
+        r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
+    let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
+    for (status, body) in [(402, r"\x00ff"), (204, ""), (304, "")] {
+        let call = claim_call(&status.to_string(), "order");
+        db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
+        db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
     }
 }
 

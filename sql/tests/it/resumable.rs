@@ -6,7 +6,7 @@ use crate::calls::{
     FIRST, SECOND, abandon_call, claim_call, complete, complete_any_attempt_call, finish_call, lease_call,
     operation_id, resumable_call, resume_call,
 };
-use crate::fixture::{ISOLATION_LEVELS, Shop, Target, targets};
+use crate::fixture::{ISOLATION_LEVELS, Shop, Target, test_each_target};
 use crate::records::{Effect, State, is_time_of_call};
 
 #[tokio::test]
@@ -41,29 +41,27 @@ async fn at_most_once_operation_is_never_resumed() {
     db.assert(&format!("NOT {}", complete_any_attempt_call("k", FIRST, "late"))).await;
 }
 
-#[tokio::test]
-async fn first_success_of_any_attempt_completes_the_operation() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        for (index, isolation) in ISOLATION_LEVELS.into_iter().enumerate() {
-            for has_second_failed in [false, true] {
-                let key = format!("{index}-{has_second_failed}");
-                db.lose_resumable(&key).await;
-                let second = db.granted(&resume_call(&key, SECOND)).await;
-                if has_second_failed {
-                    db.assert(&format!("oncekey.finish({second}, 'unknown')")).await;
-                }
-                db.begin(isolation).await;
-                db.assert(&complete_any_attempt_call(&key, FIRST, "first")).await;
-                db.execute("COMMIT").await;
-
-                db.assert(&format!("NOT {}", complete_any_attempt_call(&key, FIRST, "second"))).await;
-                for outcome in ["unknown", "failed", "released"] {
-                    db.assert(&format!("NOT oncekey.finish({second}, '{outcome}')")).await;
-                }
-                db.assert(&format!("(status, body) = (201, 'first') FROM {}", claim_call(&key, "order"))).await;
+test_each_target!(first_success_of_any_attempt_completes_the_operation);
+async fn first_success_of_any_attempt_completes_the_operation(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    for (index, isolation) in ISOLATION_LEVELS.into_iter().enumerate() {
+        for has_second_failed in [false, true] {
+            let key = format!("{index}-{has_second_failed}");
+            db.lose_resumable(&key).await;
+            let second = db.granted(&resume_call(&key, SECOND)).await;
+            if has_second_failed {
+                db.assert(&format!("oncekey.finish({second}, 'unknown')")).await;
             }
+            db.begin(isolation).await;
+            db.assert(&complete_any_attempt_call(&key, FIRST, "first")).await;
+            db.execute("COMMIT").await;
+
+            db.assert(&format!("NOT {}", complete_any_attempt_call(&key, FIRST, "second"))).await;
+            for outcome in ["unknown", "failed", "released"] {
+                db.assert(&format!("NOT oncekey.finish({second}, '{outcome}')")).await;
+            }
+            db.assert(&format!("(status, body) = (201, 'first') FROM {}", claim_call(&key, "order"))).await;
         }
     }
 }
@@ -94,32 +92,30 @@ async fn late_success_never_changes_a_later_use_of_the_key() {
     }
 }
 
-#[tokio::test]
-async fn resume_needs_an_unknown_record_within_the_window() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let (db, rival) = (shop.connect().await, shop.connect().await);
-        for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
-            let call = resume_call(key, SECOND);
-            db.assert_result(&call, "in_progress").await;
-            db.granted(&resumable_call(key, FIRST)).await;
-            db.assert_result(&call, "in_progress").await;
-            db.pass(key, "22 hours").await;
-            db.assert_result(&call.replace("'order'", "'another order'"), "in_progress").await;
-            db.assert_result(&resume_call(key, "retry_window => '21 hours'"), "unknown").await;
+test_each_target!(resume_needs_an_unknown_record_within_the_window);
+async fn resume_needs_an_unknown_record_within_the_window(target: Target) {
+    let shop = Shop::open(target).await;
+    let (db, rival) = (shop.connect().await, shop.connect().await);
+    for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
+        let call = resume_call(key, SECOND);
+        db.assert_result(&call, "in_progress").await;
+        db.granted(&resumable_call(key, FIRST)).await;
+        db.assert_result(&call, "in_progress").await;
+        db.pass(key, "22 hours").await;
+        db.assert_result(&call.replace("'order'", "'another order'"), "in_progress").await;
+        db.assert_result(&resume_call(key, "retry_window => '21 hours'"), "unknown").await;
 
-            db.begin(isolation).await;
-            db.granted(&call).await;
-            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
-            db.execute("COMMIT").await;
-            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
-            db.assert_record(key, "(attempts, cause) = (2, 'owner lost')").await;
+        db.begin(isolation).await;
+        db.granted(&call).await;
+        rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
+        db.execute("COMMIT").await;
+        rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
+        db.assert_record(key, "(attempts, cause) = (2, 'owner lost')").await;
 
-            // The window starts with the first attempt, not with the latest.
-            db.pass(key, "1 hour").await;
-            db.assert_result(&resume_call(key, "gen_random_uuid()"), "unknown").await;
-            db.granted(&resume_call(key, "retry_window => '24 hours'")).await;
-        }
+        // The window starts with the first attempt, not with the latest.
+        db.pass(key, "1 hour").await;
+        db.assert_result(&resume_call(key, "gen_random_uuid()"), "unknown").await;
+        db.granted(&resume_call(key, "retry_window => '24 hours'")).await;
     }
 }
 

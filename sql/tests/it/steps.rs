@@ -1,7 +1,7 @@
 //! The record of a step lasts as long as that of its resumable operation. A retry would otherwise repeat the step.
 
 use crate::calls::{complete, operation_id};
-use crate::fixture::{Shop, SqlClient, Target, targets};
+use crate::fixture::{Shop, SqlClient, Target, test_each_target};
 use crate::records::{Effect, State, is_time_of_call};
 
 fn bind_call(step: &str, operation: &str) -> String {
@@ -28,27 +28,25 @@ impl SqlClient {
     }
 }
 
-#[tokio::test]
-async fn step_is_deleted_only_after_its_own_operation() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        for operation in ["open", "ended"] {
-            db.make(operation, State::Resumable).await;
-            db.commit_step(&format!("{operation}-step"), operation).await;
-        }
-        db.age_steps("48 hours").await;
-        db.assert("oncekey.sweep() = 0").await;
-
-        for (operation, records_left) in [("ended", 2), ("open", 0)] {
-            assert_eq!(db.claim(&format!("{operation}-step")).await, "completed");
-            db.expire(operation).await;
-            db.age_steps("48 hours").await;
-            db.assert("oncekey.sweep() = 2").await;
-            db.assert_rows(0, records_left).await;
-        }
-        db.assert("count(*) = 0 FROM oncekey.idempotency_steps").await;
+test_each_target!(step_is_deleted_only_after_its_own_operation);
+async fn step_is_deleted_only_after_its_own_operation(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    for operation in ["open", "ended"] {
+        db.make(operation, State::Resumable).await;
+        db.commit_step(&format!("{operation}-step"), operation).await;
     }
+    db.age_steps("48 hours").await;
+    db.assert("oncekey.sweep() = 0").await;
+
+    for (operation, records_left) in [("ended", 2), ("open", 0)] {
+        assert_eq!(db.claim(&format!("{operation}-step")).await, "completed");
+        db.expire(operation).await;
+        db.age_steps("48 hours").await;
+        db.assert("oncekey.sweep() = 2").await;
+        db.assert_rows(0, records_left).await;
+    }
+    db.assert("count(*) = 0 FROM oncekey.idempotency_steps").await;
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use crate::calls::{
     FIRST, SECOND, claim_call, complete, complete_any_attempt_call, finish_call, lease_call, operation_id,
     resumable_call, resume_call,
 };
-use crate::fixture::{ISOLATION_LEVELS, Shop, SqlClient, Target, targets};
+use crate::fixture::{ISOLATION_LEVELS, Shop, SqlClient, Target, test_each_target};
 use crate::records::{State, is_time_of_call};
 
 const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
@@ -50,23 +50,20 @@ impl SqlClient {
     }
 }
 
-#[tokio::test]
-async fn list_has_the_unknown_operations_of_one_namespace_in_pages() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        db.make_records().await;
-        let all = ["swept: owner lost", "lapsed: owner lost", "ended: timeout"];
-        assert_eq!(db.causes("oncekey.list_unknown()").await, all);
-        assert_eq!(db.causes("oncekey.list_unknown(max_rows => 2)").await, all[..2]);
-        let next_page =
-            "oncekey.list_unknown(after => (SELECT max(claim_no) FROM oncekey.list_unknown(max_rows => 2)))";
-        assert_eq!(db.causes(next_page).await, all[2..]);
+test_each_target!(list_has_the_unknown_operations_of_one_namespace_in_pages);
+async fn list_has_the_unknown_operations_of_one_namespace_in_pages(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    db.make_records().await;
+    let all = ["swept: owner lost", "lapsed: owner lost", "ended: timeout"];
+    assert_eq!(db.causes("oncekey.list_unknown()").await, all);
+    assert_eq!(db.causes("oncekey.list_unknown(max_rows => 2)").await, all[..2]);
+    let next_page = "oncekey.list_unknown(after => (SELECT max(claim_no) FROM oncekey.list_unknown(max_rows => 2)))";
+    assert_eq!(db.causes(next_page).await, all[2..]);
 
-        // `oncekey copy` gives records negative numbers.
-        db.execute("UPDATE oncekey.idempotency_keys SET claim_no = -claim_no").await;
-        assert_eq!(db.causes("oncekey.list_unknown('other')").await.len(), 2);
-    }
+    // `oncekey copy` gives records negative numbers.
+    db.execute("UPDATE oncekey.idempotency_keys SET claim_no = -claim_no").await;
+    assert_eq!(db.causes("oncekey.list_unknown('other')").await.len(), 2);
 }
 
 #[tokio::test]
@@ -81,31 +78,29 @@ async fn only_listed_operations_can_be_resolved() {
     db.assert("count(*) = 3 FROM oncekey.idempotency_audit").await;
 }
 
-#[tokio::test]
-async fn retry_follows_the_resolution() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let db = shop.connect().await;
-        let late = db.lose("completed").await;
-        db.execute("BEGIN; SET LOCAL synchronous_commit = off").await;
-        db.assert(&db.resolve_call("completed", AS_COMPLETED).await).await;
-        db.assert("current_setting('synchronous_commit') = 'on'").await;
-        db.execute("COMMIT").await;
-        db.assert(&format!("NOT oncekey.finish({late}, 'completed', 200, '{{}}', 'late')")).await;
-        let replay = r#"(status, headers, body) = (201, '{"content-type": "text/plain"}', 'resolved')"#;
-        db.assert(&format!("{replay} FROM {}", claim_call("completed", "order"))).await;
+test_each_target!(retry_follows_the_resolution);
+async fn retry_follows_the_resolution(target: Target) {
+    let shop = Shop::open(target).await;
+    let db = shop.connect().await;
+    let late = db.lose("completed").await;
+    db.execute("BEGIN; SET LOCAL synchronous_commit = off").await;
+    db.assert(&db.resolve_call("completed", AS_COMPLETED).await).await;
+    db.assert("current_setting('synchronous_commit') = 'on'").await;
+    db.execute("COMMIT").await;
+    db.assert(&format!("NOT oncekey.finish({late}, 'completed', 200, '{{}}', 'late')")).await;
+    let replay = r#"(status, headers, body) = (201, '{"content-type": "text/plain"}', 'resolved')"#;
+    db.assert(&format!("{replay} FROM {}", claim_call("completed", "order"))).await;
 
-        db.lose("failed").await;
-        db.assert(&db.resolve_call("failed", AS_FAILED).await).await;
-        db.assert_result(&lease_call("failed", "another order", SECOND), "key_reused").await;
-        db.granted(&lease_call("failed", "order", SECOND)).await;
+    db.lose("failed").await;
+    db.assert(&db.resolve_call("failed", AS_FAILED).await).await;
+    db.assert_result(&lease_call("failed", "another order", SECOND), "key_reused").await;
+    db.granted(&lease_call("failed", "order", SECOND)).await;
 
-        // The operator was wrong, and the handler says so before a retry arrives.
-        let late = db.lose("slow").await;
-        db.assert(&db.resolve_call("slow", AS_FAILED).await).await;
-        db.execute(&complete(&late)).await;
-        assert_eq!(db.claim("slow").await, "completed");
-    }
+    // The operator was wrong, and the handler says so before a retry arrives.
+    let late = db.lose("slow").await;
+    db.assert(&db.resolve_call("slow", AS_FAILED).await).await;
+    db.execute(&complete(&late)).await;
+    assert_eq!(db.claim("slow").await, "completed");
 }
 
 #[tokio::test]
@@ -212,28 +207,26 @@ async fn error_that_committed_with_writes_never_becomes_failed() {
     }
 }
 
-#[tokio::test]
-async fn each_operation_is_reported_once_and_to_its_own_namespace() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let (db, rival) = (shop.connect().await, shop.connect().await);
-        db.make_records().await;
-        db.begin("READ COMMITTED").await;
-        assert_eq!(db.causes("oncekey._report_unknown('default', 1)").await, ["lapsed: owner lost"]);
-        rival.begin("READ COMMITTED").await;
-        assert_eq!(rival.causes("oncekey._report_unknown('default', 1)").await, ["swept: owner lost"]);
-        assert_eq!(rival.causes(REPORT).await, ["ended: timeout"]);
-        rival.execute("COMMIT").await;
-        db.execute("COMMIT; SELECT oncekey.sweep()").await;
-        assert!(db.causes(REPORT).await.is_empty());
-        db.assert("pg_current_xact_id_if_assigned() IS NULL FROM (SELECT count(*) FROM oncekey._report_unknown('default')) AS none").await;
-        assert_eq!(db.causes("oncekey._report_unknown('other')").await.len(), 2);
+test_each_target!(each_operation_is_reported_once_and_to_its_own_namespace);
+async fn each_operation_is_reported_once_and_to_its_own_namespace(target: Target) {
+    let shop = Shop::open(target).await;
+    let (db, rival) = (shop.connect().await, shop.connect().await);
+    db.make_records().await;
+    db.begin("READ COMMITTED").await;
+    assert_eq!(db.causes("oncekey._report_unknown('default', 1)").await, ["lapsed: owner lost"]);
+    rival.begin("READ COMMITTED").await;
+    assert_eq!(rival.causes("oncekey._report_unknown('default', 1)").await, ["swept: owner lost"]);
+    assert_eq!(rival.causes(REPORT).await, ["ended: timeout"]);
+    rival.execute("COMMIT").await;
+    db.execute("COMMIT; SELECT oncekey.sweep()").await;
+    assert!(db.causes(REPORT).await.is_empty());
+    db.assert("pg_current_xact_id_if_assigned() IS NULL FROM (SELECT count(*) FROM oncekey._report_unknown('default')) AS none").await;
+    assert_eq!(db.causes("oncekey._report_unknown('other')").await.len(), 2);
 
-        // A retry that is lost too is news.
-        db.assert(&db.resolve_call("lapsed", AS_FAILED).await).await;
-        db.lose("lapsed").await;
-        assert_eq!(db.causes(REPORT).await, ["lapsed: owner lost"]);
-    }
+    // A retry that is lost too is news.
+    db.assert(&db.resolve_call("lapsed", AS_FAILED).await).await;
+    db.lose("lapsed").await;
+    assert_eq!(db.causes(REPORT).await, ["lapsed: owner lost"]);
 }
 
 #[tokio::test]

@@ -52,6 +52,7 @@ async fn upgrade_gets_its_lock_among_overlapping_handlers() {
 
 /// Autovacuum yields only to a statement that has waited for `deadlock_timeout`, which is one second.
 #[tokio::test]
+#[ignore = "slow"]
 async fn upgrade_gets_its_lock_from_autovacuum() {
     let server = PostgresServer::start_with(Release::V15, "autovacuum_naptime = 1s", &[]).unwrap();
     let db = SqlClient::connect(&server.url(&installed_database(&server).await)).await;

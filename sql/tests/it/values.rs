@@ -1,7 +1,7 @@
 //! The value that the Rust library's `run_then` commits, and the response that replaces it (protocol rule Q15).
 
 use crate::calls::{FIRST, SECOND, claim_call, lookup_call, replace_value_call};
-use crate::fixture::{Shop, Target, targets};
+use crate::fixture::{Shop, Target, test_each_target};
 use crate::records::{Effect, State, is_time_of_call};
 
 const FIRST_RESPONSE: &str = r#"(result, status, headers, body) = ('completed', 201, '{"link": "/a"}', 'first')"#;
@@ -18,22 +18,20 @@ async fn value_is_not_offered_as_a_response() {
     }
 }
 
-#[tokio::test]
-async fn every_attempt_gets_the_first_final_response() {
-    for target in targets() {
-        let shop = Shop::open(target).await;
-        let (first, second) = (shop.connect().await, shop.connect().await);
-        first.make("k", State::Value).await;
-        first.execute("BEGIN").await;
-        first.assert_result(&replace_value_call("k", FIRST, "first"), "replaced").await;
-        let lifetime = "expires_at - completed_at = '3 hours' AND ttl_micros = 3 * 3600e6";
-        first.assert_columns("k", &[&is_time_of_call("completed_at"), lifetime]).await;
+test_each_target!(every_attempt_gets_the_first_final_response);
+async fn every_attempt_gets_the_first_final_response(target: Target) {
+    let shop = Shop::open(target).await;
+    let (first, second) = (shop.connect().await, shop.connect().await);
+    first.make("k", State::Value).await;
+    first.execute("BEGIN").await;
+    first.assert_result(&replace_value_call("k", FIRST, "first"), "replaced").await;
+    let lifetime = "expires_at - completed_at = '3 hours' AND ttl_micros = 3 * 3600e6";
+    first.assert_columns("k", &[&is_time_of_call("completed_at"), lifetime]).await;
 
-        let loses = format!("{FIRST_RESPONSE} FROM {}", replace_value_call("k", FIRST, "second"));
-        first.overtake(second.assert(&loses), "COMMIT").await;
-        second.assert(&loses).await;
-        second.assert(&format!("{FIRST_RESPONSE} FROM {}", claim_call("k", "order"))).await;
-    }
+    let loses = format!("{FIRST_RESPONSE} FROM {}", replace_value_call("k", FIRST, "second"));
+    first.overtake(second.assert(&loses), "COMMIT").await;
+    second.assert(&loses).await;
+    second.assert(&format!("{FIRST_RESPONSE} FROM {}", claim_call("k", "order"))).await;
 }
 
 #[tokio::test]

@@ -13,14 +13,12 @@ use oncekey_testkit::shared;
 const EX_USAGE: u8 = 64;
 
 fn main() -> io::Result<ExitCode> {
-    let mut args = std::env::args_os().skip(1).peekable();
-    let start = if args.next_if_eq("--postgres-only").is_some() { shared::start_postgres } else { shared::start_all };
-    let args: Vec<_> = args.collect();
-    let [log_dir, program, args @ ..] = args.as_slice() else {
-        eprintln!("usage: with-servers [--postgres-only] LOG_DIR PROGRAM [ARGS]");
+    let args: Vec<_> = std::env::args_os().skip(1).collect();
+    let [servers, log_dir, program, args @ ..] = args.as_slice() else {
+        eprintln!("usage: with-servers all|SERVER[,SERVER] LOG_DIR PROGRAM [ARGS]");
         return Ok(ExitCode::from(EX_USAGE));
     };
-    if Command::new(program).args(args).envs(start()).status()?.success() {
+    if Command::new(program).args(args).envs(shared::start(&servers.to_string_lossy())).status()?.success() {
         return Ok(ExitCode::SUCCESS);
     }
     shared::save_logs(Path::new(log_dir))?;

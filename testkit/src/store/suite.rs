@@ -1,12 +1,13 @@
 //! The lists of conformance cases and the macros that expand them.
 
 /// Expands to one `#[tokio::test]` per case, with one module per group. `$fixture` is the path of a
-/// function without arguments that returns a [`Fixture`](crate::store::Fixture).
+/// function without arguments that returns a [`Fixture`](crate::store::Fixture). Attributes before it, such as
+/// `#[ignore = "needs PgBouncer"]`, apply to each test.
 #[macro_export]
 macro_rules! suite {
-    ($fixture:path) => {
+    ($(#[$attribute:meta])* $fixture:path) => {
         $crate::suite! {
-            @$fixture;
+            @groups [$(#[$attribute])*] $fixture;
             claims:
                 first_claim_is_granted
                 second_claim_finds_record
@@ -109,19 +110,21 @@ macro_rules! suite {
                 weak_guarantee_lists_its_causes;
         }
     };
-    // The internal rule. For `group: case_a case_b;`, it generates a module
+    // The internal rules. For `group: case_a case_b;`, they generate a module
     // `group` with one test for each function of that name in `cases::group`.
-    (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {
+    (@groups $attributes:tt $fixture:path; $($group:ident: $($case:ident)+;)+) => {
         $(mod $group {
             #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
             use super::*;
-            $(
-                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-                async fn $case() {
-                    $crate::store::cases::$group::$case($fixture()).await;
-                }
-            )+
+            $($crate::suite!(@test $attributes $fixture, $group::$case);)+
         })+
+    };
+    (@test [$($attribute:tt)*] $fixture:path, $group:ident::$case:ident) => {
+        #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+        $($attribute)*
+        async fn $case() {
+            $crate::store::cases::$group::$case($fixture()).await;
+        }
     };
 }
 
@@ -129,9 +132,9 @@ macro_rules! suite {
 /// [`Fixture::with_two_namespaces`](crate::store::Fixture::with_two_namespaces).
 #[macro_export]
 macro_rules! namespace_suite {
-    ($fixture:path) => {
+    ($(#[$attribute:meta])* $fixture:path) => {
         $crate::suite! {
-            @$fixture;
+            @groups [$(#[$attribute])*] $fixture;
             namespaces:
                 other_namespace_cannot_be_read_or_changed;
         }

@@ -29,6 +29,7 @@ async fn fastapi_counts_and_closes_idle_connections() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn express_counts_and_closes_idle_connections() {
     counts_and_closes_idle_connections(NodeUpstream::start().await.unwrap()).await;
 }

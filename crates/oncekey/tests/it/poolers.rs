@@ -51,18 +51,21 @@ async fn assert_follows_the_application<D: Driver>() {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn sqlx_works_if_no_query_is_persistent() {
     assert_follows_the_application::<sqlx_0_8::PgPool>().await;
     assert_follows_the_application::<sqlx::PgPool>().await;
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn deadpool_works_without_prepare_cached() {
     assert_follows_the_application::<deadpool_postgres_0_14::Pool>().await;
     assert_follows_the_application::<deadpool_postgres::Pool>().await;
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn sqlx_0_9_and_sea_orm_2_work_without_their_cache() {
     assert!(works(CACHED, "", pool_without_cache::<sqlx::PgPool>).await);
     assert!(works(CACHED, "", pool_without_cache::<sea_orm::DatabaseConnection>).await);
@@ -71,6 +74,7 @@ async fn sqlx_0_9_and_sea_orm_2_work_without_their_cache() {
 
 /// Even without its cache, SeaORM 1 leaves named statements on the server, whose names then collide.
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn sea_orm_1_also_needs_a_reset_after_each_transaction() {
     const RESET: &str = "server_reset_query = DEALLOCATE ALL\nserver_reset_query_always = 1\n";
     let connect = pool_without_cache::<Arc<sea_orm_1::DatabaseConnection>>;
@@ -95,6 +99,7 @@ async fn diesel_pool(url: &str, cache_size: CacheSize) -> Diesel {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn diesel_works_without_its_cache_once_it_has_connected() {
     assert!(works(CACHED, "", async |url| diesel_pool(url, CacheSize::Disabled).await).await);
     assert!(!works(CACHED, "", async |url| diesel_pool(url, CacheSize::Unbounded).await).await);

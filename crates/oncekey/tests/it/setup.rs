@@ -95,6 +95,7 @@ async fn documented_grants_cover_the_functions_of_a_later_release() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn results_are_the_same_where_a_key_cannot_be_reserved() {
     let shop = Shop::open().await;
     let once = shop.once().await.require_key(false).isolation_level(IsolationLevel::RepeatableRead);

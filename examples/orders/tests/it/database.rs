@@ -21,11 +21,12 @@ macro_rules! test_all_backends {
             use crate::database::{Backend, test_all_backends};
 
             test_all_backends!(@ $case, postgres_15, Backend::Postgres15);
-            test_all_backends!(@ $case, postgres_18, Backend::Postgres18);
+            test_all_backends!(@ #[ignore = "needs PostgreSQL 18"] $case, postgres_18, Backend::Postgres18);
         })+
     };
-    (@ $case:ident, $name:ident, $backend:expr) => {
+    (@ $(#[$attribute:meta])? $case:ident, $name:ident, $backend:expr) => {
         #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+        $(#[$attribute])?
         async fn $name() {
             super::$case($backend).await;
         }

@@ -41,11 +41,13 @@ fn is_as_printed(output: &str, printed: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn tutorial_shows_this_program() {
     assert_eq!(samples("rust"), [include_str!("../../src/bin/shop.rs")]);
 }
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn tutorial_works_as_printed() {
     let database = POSTGRES_15.database().await.unwrap();
     let console = samples("console").concat();

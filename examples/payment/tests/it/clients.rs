@@ -67,18 +67,21 @@ async fn assert_outcomes(client: &mut Command, settings: &[(&str, &str)], cases:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "runs third-party software"]
 async fn fetch_client_reports_each_outcome() {
     let script = client_from_guide("fetch", "js") + CALL_FETCH;
     assert_outcomes(node().unwrap().args(["--input-type=module", "--eval", &script]), &[], &GUIDE_OUTCOMES).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "runs third-party software"]
 async fn requests_client_reports_each_outcome() {
     let script = client_from_guide("requests", "python") + CALL_REQUESTS;
     assert_outcomes(Command::new(python().unwrap()).args(["-c", &script]), &[], &GUIDE_OUTCOMES).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "runs third-party software"]
 async fn azure_poller_waits_for_the_task_and_reports_a_decline_as_an_error() {
     let cases = [("visa", "paid"), ("fails", "paid"), ("declined", "error 402"), ("declined-later", "error 402")];
     assert_outcomes(Command::new(python().unwrap()).args(["-c", AZURE_POLLER]), WITH_TASK, &cases).await;

@@ -100,11 +100,13 @@ async fn count_double_charges(fixture: &Fixture, kills: usize) -> usize {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn each_key_has_one_charge_and_one_paid_row_after_100_kills() {
     assert_eq!(count_double_charges(&Fixture::new().await, 100).await, 0);
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_provider_that_ignores_keys_charges_twice() {
     assert_ne!(count_double_charges(&Fixture::with_provider_args(&["ignore-keys"]).await, 10).await, 0);
 }

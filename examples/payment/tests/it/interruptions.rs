@@ -8,6 +8,7 @@ const WAITING_ON_LOCK: &str =
     "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock')";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn payment_recovers_from_each_kill_point() {
     // The example is killed while it waits for the provider, saves the charge, and records its response.
     for (card, lock, is_reached) in [

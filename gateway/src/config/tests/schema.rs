@@ -334,6 +334,7 @@ fn schema_accepts_the_documented_configurations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn schema_and_parser_agree_on_values() {
     let validator = Validator::new();
     let mut differences = Vec::new();

@@ -36,6 +36,7 @@ fn verify_error(verifier: &JwtVerifier, token: &str) -> JwtError {
 }
 
 #[test]
+#[ignore = "slow"]
 fn token_verifies_only_with_matching_key() {
     let issuers = ALGORITHMS.map(|algorithm| Issuer::new(algorithm, None));
     for issuer in &issuers {

@@ -36,6 +36,7 @@ fn auth_settings(url: &str) -> String {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
     let (mut auth, url) = start_auth("Forward authentication").await;
     let settings = auth_settings(&url);
@@ -70,6 +71,7 @@ async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn tenants_with_equal_user_ids_do_not_share_keys() {
     let (_auth, url) = start_auth("Tenants identified by host name").await;
     let (_upstream, gateway) = setup(&auth_settings(&url)).await;
@@ -82,6 +84,7 @@ async fn tenants_with_equal_user_ids_do_not_share_keys() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn shared_gateway_balances_across_running_replicas() {
     let (second, third) = (CountingUpstream::start().await, CountingUpstream::start().await);
     let settings = example("gateway/deployment", "Shared gateways", "toml")
@@ -98,6 +101,7 @@ async fn shared_gateway_balances_across_running_replicas() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn early_rejection_of_an_upload_is_delivered_over_tcp_and_unix_sockets() {
     const SERVER: &str = "
         const server = require('node:http').createServer((request, response) => {
@@ -124,6 +128,7 @@ async fn early_rejection_of_an_upload_is_delivered_over_tcp_and_unix_sockets() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn upstream_gets_its_own_host_name_and_the_signed_encoding() {
     let (upstream, gateway) = setup(&example("gateway/deployment", "Host names and signed requests", "toml")).await;
     gateway.send(&order("k").header("x-api-key", "key").header("accept-encoding", "gzip, br")).await;
@@ -132,6 +137,7 @@ async fn upstream_gets_its_own_host_name_and_the_signed_encoding() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn secret_header_is_stored_only_as_a_digest() {
     let (upstream, gateway) = setup(&example("gateway/scopes", "API keys", "toml")).await;
     for api_key in ["sk_live_1", "sk_live_2", "sk_live_1"] {
@@ -143,6 +149,7 @@ async fn secret_header_is_stored_only_as_a_digest() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn route_without_a_scope_is_refused_on_loopback_too() {
     let (_upstream, mut gateway) = setup(&example("gateway/scopes", "A header from a trusted proxy", "toml")).await;
     std::fs::write(&gateway.file, "[[route]]\npath = '/hook'\nprofile = 'webhook'\n[[route]]\n").unwrap();

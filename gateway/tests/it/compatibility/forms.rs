@@ -7,6 +7,7 @@ use super::docs::example;
 use crate::gateway::harness::{Gateway, assert_problem};
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn double_click_creates_one_account_and_signs_the_user_in() {
     let recipe = example("gateway/forms", "Sign a user up", "toml");
     // The last two rows are the mistakes that the guide warns about.
@@ -30,6 +31,7 @@ async fn double_click_creates_one_account_and_signs_the_user_in() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn form_that_is_changed_after_going_back_gets_a_page() {
     let application = free_address().unwrap();
     let gateway =
@@ -50,6 +52,7 @@ async fn form_that_is_changed_after_going_back_gets_a_page() {
 
 /// On Ubuntu, Playwright installs the browser. Its default is a headless shell, in which the test above would time out.
 #[test]
+#[ignore = "runs third-party software"]
 fn playwright_starts_the_browser_that_can_go_back() {
     let mut command = node().expect("Node.js is installed");
     command.current_dir(PROGRAMS).args(["--eval", "require('../browser/launch.cjs')()"]);

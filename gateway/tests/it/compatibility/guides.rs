@@ -32,6 +32,7 @@ async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, si
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn webhooks_execute_until_one_delivery_succeeds() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
@@ -77,6 +78,7 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn forged_handshake_does_not_suppress_a_webhook() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
@@ -97,6 +99,7 @@ async fn forged_handshake_does_not_suppress_a_webhook() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn graphql_mutations_execute_once_and_queries_pass_through() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;

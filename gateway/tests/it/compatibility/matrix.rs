@@ -27,26 +27,31 @@ const KEY_REUSED: &[&str] = &["409", "already used for a different request"];
 const LIBRARIES: &[Library] = &[STRIPE_PYTHON, STRIPE_NODE, YOOKASSA, REQUESTS, FETCH];
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn stripe_python_executes_each_order_once() {
     Box::pin(run_scenarios(STRIPE_PYTHON, (Framework::Django, Ingress::Direct))).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn stripe_node_executes_each_order_once() {
     Box::pin(run_scenarios(STRIPE_NODE, (Framework::Express, Ingress::Direct))).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn yookassa_executes_each_order_once() {
     Box::pin(run_scenarios(YOOKASSA, (Framework::Express, Ingress::Nginx))).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn requests_executes_each_order_once() {
     Box::pin(run_scenarios(REQUESTS, (Framework::FastApi, Ingress::Nginx))).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn chromium_executes_each_order_once() {
     Box::pin(run_scenarios(FETCH, (Framework::Express, Ingress::Direct))).await;
 }
@@ -90,6 +95,7 @@ fn limitation(library: Library, scenario: Scenario) -> Option<&'static str> {
 }
 
 #[test]
+#[ignore = "runs third-party software"]
 fn reference_lists_the_scenarios() {
     let rows = LIBRARIES.iter().map(|library| {
         let cells = SCENARIOS.map(|(scenario, _)| limitation(*library, scenario).unwrap_or("passes"));
@@ -99,6 +105,7 @@ fn reference_lists_the_scenarios() {
 }
 
 #[test]
+#[ignore = "runs third-party software"]
 fn reference_lists_the_pinned_versions() {
     let libraries = LIBRARIES.iter().chain(&[URLLIB3, HTTPX_RETRIES, KY, AXIOS_RETRY]);
     let clients = libraries.map(|library| (library.name, library.packages));

@@ -13,11 +13,13 @@ use crate::gateway::harness::Gateway;
 const MODES: [&str; 5] = ["json", "stream", "session-json", "session-stream", "session-resumable"];
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn python_sdk_runs_each_tool_call_once() {
     Box::pin(run_scenarios("mcp_client.py")).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn typescript_sdk_runs_each_tool_call_once() {
     Box::pin(run_scenarios("mcp_client.cjs")).await;
 }

@@ -73,6 +73,7 @@ const FAULTS: &[Fault] = &[
 ];
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn chromium_and_requests_never_misreport_an_order() {
     let page = LocalServer::page().await;
     let apis = join_all(COLUMNS.map(|(_, framework, mode)| Api::start(framework, mode))).await;
@@ -89,6 +90,7 @@ async fn chromium_and_requests_never_misreport_an_order() {
 
 /// The control believes a 4xx that answers what it takes for the key's first attempt.
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn chromium_control_that_trusts_its_first_attempt_misreports_orders() {
     let page = LocalServer::page().await;
     let api = [Api::start("fastapi", "transactional").await];
@@ -115,6 +117,7 @@ async fn chromium_control_that_trusts_its_first_attempt_misreports_orders() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn chromium_checkout_places_one_order() {
     // The first try is made in two tabs at once. Only in the last one does the user agree to resend an earlier order.
     const CALLER: &str = "

@@ -11,6 +11,7 @@ use crate::gateway::harness::setup;
 const POLLER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/azure_poller.py");
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn standard_poller_reports_the_result_of_the_payment() {
     let routes = example("gateway/async-operations", "Slow requests and polling", "toml");
     // These defaults are those of the guide that sets up the gateway.

@@ -95,6 +95,7 @@ impl Proxy {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn only_writes_and_polls_reach_the_gateway() {
     let (_, gateway) = &setup("[defaults]\nscope = ['authorization']\nresponse_timeout = '1m'").await;
     for software in [Software::Nginx, Software::Caddy, Software::Traefik] {
@@ -118,6 +119,7 @@ async fn only_writes_and_polls_reach_the_gateway() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn request_id_absorbs_the_retries_of_a_proxy_unless_it_is_propagated() {
     const HEADING: &str = "Absorb a proxy's own retries";
     let request = TestRequest::post("/orders").header("authorization", "ann").header("x-request-id", "from-caller");
@@ -153,6 +155,7 @@ async fn request_id_absorbs_the_retries_of_a_proxy_unless_it_is_propagated() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn poolers_reveal_the_standby_and_never_read_from_it() {
     let primary = PostgresServer::start_with(Release::V15, "fsync = on", &[]).unwrap();
     let standby = primary.standby("standby").unwrap();

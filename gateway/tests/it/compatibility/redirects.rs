@@ -133,11 +133,13 @@ async fn each_operation_takes_effect_once(server: &str) {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn redirected_operations_take_effect_once_on_fastapi() {
     each_operation_takes_effect_once("uvicorn --factory redirect_apps:fastapi_app --port ").await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn redirected_operations_take_effect_once_on_django() {
     each_operation_takes_effect_once("gunicorn redirect_apps:django_app() --no-control-socket --bind 127.0.0.1:").await;
 }

@@ -113,6 +113,7 @@ fn frameworks() -> Vec<Framework> {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn drained_restart_causes_no_duplicate_and_no_error() {
     for framework in frameworks() {
         assert_eq!(Box::pin(rolling_restart(framework, Restart::Drained)).await, 0, "{framework:?}");
@@ -129,6 +130,7 @@ async fn drained_restart_causes_no_duplicate_and_no_error() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn undrained_restart_affects_only_requests_in_flight() {
     for framework in frameworks() {
         let unknown = Box::pin(rolling_restart(framework, Restart::Undrained)).await;
@@ -139,6 +141,7 @@ async fn undrained_restart_affects_only_requests_in_flight() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn request_on_a_killed_replica_does_not_move_to_another() {
     let application = Application::new(Framework::Express);
     let (first, second) = (free_address().unwrap(), free_address().unwrap());

@@ -78,11 +78,13 @@ async fn judges_each_response(library: Library) {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn requests_judges_each_response() {
     judges_each_response(REQUESTS).await;
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn chromium_judges_each_response() {
     judges_each_response(FETCH).await;
 }

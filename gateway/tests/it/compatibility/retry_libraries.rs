@@ -92,6 +92,7 @@ impl Deployment {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn each_library_gets_its_one_order_and_needs_503() {
     let deployment = Deployment::start().await;
     let others = [URLLIB3, HTTPX_RETRIES, KY, AXIOS_RETRY].map(async |library| {
@@ -103,6 +104,7 @@ async fn each_library_gets_its_one_order_and_needs_503() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn axios_interceptor_must_keep_the_key() {
     const KEEPS: &str = r#"config.headers["Idempotency-Key"] ??= crypto.randomUUID()"#;
     assert!(oncekey_testkit::docs::read("docs/clients/retry-libraries.md").contains(KEEPS));

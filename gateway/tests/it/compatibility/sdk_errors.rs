@@ -50,6 +50,7 @@ async fn describe_sdk_errors(library: Library, profile: Profile) -> Vec<String> 
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn sdks_raise_the_documented_error_for_every_problem() {
     let sdks = [(STRIPE_PYTHON, Profile::Stripe), (STRIPE_NODE, Profile::Stripe), (YOOKASSA, Profile::YooKassa)];
     let columns = join_all(sdks.map(|(library, profile)| describe_sdk_errors(library, profile))).await;
@@ -61,6 +62,7 @@ async fn sdks_raise_the_documented_error_for_every_problem() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn yookassa_retries_in_progress_responses_over_https() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
@@ -94,6 +96,7 @@ async fn yookassa_retries_in_progress_responses_over_https() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn errors_of_unprotected_requests_follow_the_route_profile_and_cors() {
     let origin = "https://shop.example";
     let routes = "[[route]]\npath = '/v1/{*rest}'\nprofile = 'stripe'\n[[route]]\n";

@@ -24,6 +24,7 @@ async fn call(function: &str, gateway: &Gateway, arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn model_sdks_retry_a_529_and_wait_for_a_slow_response() {
     let check = async |sdk| {
         let executions = Arc::new(AtomicUsize::new(0));
@@ -47,6 +48,7 @@ async fn model_sdks_retry_a_529_and_wait_for_a_slow_response() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn google_auth_refreshes_an_expired_token() {
     let issuer = Issuer::start().await;
     let (upstream, gateway) = setup(&format!("defaults.scope = ['jwt:sub']\n{}", issuer.jwt_config())).await;
@@ -57,6 +59,7 @@ async fn google_auth_refreshes_an_expired_token() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn boto3_signatures_are_refused_as_a_scope() {
     let (upstream, gateway) = setup("[defaults]\nscope = ['authorization']\nkey_from = ['json:/clientToken']").await;
     assert_eq!(call("boto3", &gateway, &[]).await, "scope-invalid");

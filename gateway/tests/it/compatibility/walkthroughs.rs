@@ -10,6 +10,7 @@ use crate::gateway::harness::{Gateway, assert_problem, order, setup};
 use crate::server::{database, start_postgres};
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn postgres_setup_leads_to_exactly_once() {
     let server = start_postgres("fsync = on").await;
     let url = |role: &str| format!("postgres://{role}@{}/shop", server.address());
@@ -49,6 +50,7 @@ async fn postgres_setup_leads_to_exactly_once() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn gateways_grants_cover_a_later_releases_tables() {
     let database = database().await;
     let role = format!("role_of_{database}");
@@ -67,6 +69,7 @@ async fn gateways_grants_cover_a_later_releases_tables() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn unknown_outcomes_are_resolved() {
     const GUIDE: &str = "operations/unknown-outcomes.md";
     let (_upstream, gateway) = setup("").await;
@@ -87,6 +90,7 @@ async fn unknown_outcomes_are_resolved() {
 }
 
 #[tokio::test]
+#[ignore = "runs third-party software"]
 async fn request_file_verifies_a_gateway() {
     let (_upstream, gateway) = setup("").await;
     let file = gateway.file.with_file_name("order.http");

@@ -82,6 +82,7 @@ async fn complete(sql: &Sql, namespace: &str, key: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn shows_and_purges_records_of_the_sql_interface() {
     let server = start_postgres("fsync = on").await;
     let store = migrated(server.url(&server.database().await.expect("create database")));
@@ -101,6 +102,7 @@ async fn shows_and_purges_records_of_the_sql_interface() {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn shows_and_purges_records_of_the_rust_library() {
     let server = start_postgres("fsync = on").await;
     let store = server.url(&server.database().await.expect("create database"));
@@ -128,6 +130,7 @@ async fn shows_and_purges_records_of_the_rust_library() {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn runbook_and_dashboard_find_a_stuck_transaction() {
     let store = postgres_url().await;
     let application = Example::Axum.start(&store).await;

@@ -18,6 +18,7 @@ fn claim_call(order: u32) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn chromium_resolves_one_operation_each_way() {
     let (database, address) = (postgres_url().await, free_address().expect("allocate port"));
     let mut django = python_with_oncekey().expect("Python");

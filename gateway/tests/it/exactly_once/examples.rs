@@ -39,6 +39,7 @@ async fn with_script(arguments: &[&str], checks: impl AsyncFnOnce(&Client, &Clie
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_command_starts_the_orders_api() {
     with_script(&[], async |client, _| {
         check_endpoints(client).await;
@@ -50,6 +51,7 @@ async fn one_command_starts_the_orders_api() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_command_starts_the_orders_api_behind_a_gateway() {
     with_script(&["--gateway"], async |client, admin| {
         check_endpoints(client).await;
@@ -114,6 +116,7 @@ async fn check_slow_order(client: &Client) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn fastapi_instances_start_together_and_share_expiring_keys() {
     let database = postgres_url().await;
     let (_, location) = database.split_once("://").expect("scheme");
@@ -142,36 +145,43 @@ async fn assert_passes_verify(example: Example) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn fastapi_passes_verify() {
     assert_passes_verify(Example::FastApi).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn axum_passes_verify() {
     assert_passes_verify(Example::Axum).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn django_passes_verify() {
     assert_passes_verify(Example::Django).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn at_most_once_fastapi_route_passes_verify() {
     assert_passes_verify(Example::AtMostOnceFastApi).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn at_most_once_django_route_passes_verify() {
     assert_passes_verify(Example::AtMostOnceDjango).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn express_passes_verify() {
     assert_passes_verify(Example::Express).await;
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn books_fetch_client_confirms_the_orders_of_each_example() {
     const ORDERS: &str = r#"
         const headers = { "X-Account-Id": "acc-1", "Content-Type": "application/json" };
@@ -199,6 +209,7 @@ async fn books_fetch_client_confirms_the_orders_of_each_example() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn mistakes_are_never_reported_as_success() {
     let store = postgres_url().await;
     let sql = Sql::connect(&store).await;
@@ -232,6 +243,7 @@ async fn mistakes_are_never_reported_as_success() {
 
 /// The order could be one that a failover is about to undo.
 #[tokio::test]
+#[ignore = "slow"]
 async fn python_package_replays_only_what_the_standby_has() {
     let server = PostgresServer::start(Release::V15).unwrap();
     let database = server.url(&server.database().await.unwrap());

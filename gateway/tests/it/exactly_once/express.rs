@@ -29,6 +29,7 @@ async fn send(client: &Client, request: &TestRequest) -> (u16, bool) {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn key_of_one_path_is_not_replayed_on_another() {
     let (_process, client) = start(&postgres_url().await).await;
     for (first, other) in [("/charges", "/refunds"), ("/approve", "/reject"), ("/approve?id=1", "/approve?id=2")] {
@@ -39,6 +40,7 @@ async fn key_of_one_path_is_not_replayed_on_another() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn scope_is_awaited_and_must_be_a_string() {
     let (_process, client) = start(&postgres_url().await).await;
     for (account, is_replay) in [("alice", false), ("bob", false), ("alice", true)] {
@@ -48,6 +50,7 @@ async fn scope_is_awaited_and_must_be_a_string() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn json_is_compared_by_its_values() {
     let (_process, client) = start(&postgres_url().await).await;
     for (body, expected) in [
@@ -62,6 +65,7 @@ async fn json_is_compared_by_its_values() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn binary_body_is_replayed() {
     let (_process, client) = start(&postgres_url().await).await;
     for is_replay in [false, true] {
@@ -71,6 +75,7 @@ async fn binary_body_is_replayed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn cookies_of_middleware_are_kept_and_those_of_the_handler_are_not_replayed() {
     let (_process, client) = start(&postgres_url().await).await;
     for expected in [&["session=1", "cart=2"][..], &["session=1"]] {
@@ -80,6 +85,7 @@ async fn cookies_of_middleware_are_kept_and_those_of_the_handler_are_not_replaye
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn mistake_gets_no_success_and_leaves_nothing_behind() {
     let database = postgres_url().await;
     let (_process, client) = start(&database).await;
@@ -109,6 +115,7 @@ async fn mistake_gets_no_success_and_leaves_nothing_behind() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn only_an_unreachable_database_gets_503() {
     let unreachable = PostgresServer::url_at(free_address().expect("allocate port"), "shop");
     let without_schema = postgres_url().await;
@@ -120,6 +127,7 @@ async fn only_an_unreachable_database_gets_503() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn different_upload_is_never_replayed() {
     let (_process, client) = start(&postgres_url().await).await;
     for (parser, expected) in [
@@ -139,6 +147,7 @@ async fn different_upload_is_never_replayed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn reply_decides_what_commits_and_what_is_replayed() {
     let database = postgres_url().await;
     let (_process, client) = start(&database).await;
@@ -166,6 +175,7 @@ async fn reply_decides_what_commits_and_what_is_replayed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn record_without_a_response_is_reported_and_not_executed() {
     let database = postgres_url().await;
     let (_process, client) = start(&database).await;
@@ -179,6 +189,7 @@ async fn record_without_a_response_is_reported_and_not_executed() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn duplicate_polls_less_and_less_often() {
     let database = POSTGRES_15.database().await.expect("new database");
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
@@ -194,6 +205,7 @@ async fn duplicate_polls_less_and_less_often() {
 }
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn sweep_deletes_a_backlog_in_small_batches() {
     let database = postgres_url().await;
     let (_process, client) = start(&database).await;

@@ -129,6 +129,7 @@ async fn request_that_follows_a_redirect_commits_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn committed_response_is_final() {
     let redis_lock = format!("redis_lock = \"{}\"\n", server::redis(RedisVariant::Redis).await);
     for (server, redis_lock) in [(&POSTGRES_15, ""), (&PGBOUNCER, &*redis_lock)] {

@@ -67,6 +67,7 @@ async fn assert_serves(address: SocketAddr, old_key: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn gateways_serve_during_and_after_an_upgrade() {
     let (database, upstream) = (postgres_url().await, CountingUpstream::start().await);
     let running = Gateway::on_store(&database, &upstream.url(), "").await;
@@ -77,6 +78,7 @@ async fn gateways_serve_during_and_after_an_upgrade() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn python_workers_serve_during_and_after_an_upgrade() {
     for example in [Example::FastApi, Example::AtMostOnceDjango] {
         let database = postgres_url().await;

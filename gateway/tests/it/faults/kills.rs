@@ -190,30 +190,35 @@ fn total(rounds: &[Stats], count: fn(&Stats) -> usize) -> usize {
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_before_claim_lets_retry_execute() {
     let rounds = run_sqlite_rounds(KillPoint::At("before_claim")).await;
     assert!(total(&rounds, |stats| stats.completed) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_after_claim_leaves_outcome_unknown() {
     let rounds = run_sqlite_rounds(KillPoint::At("after_claim")).await;
     assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_after_send_leaves_outcome_unknown() {
     let rounds = run_sqlite_rounds(KillPoint::AfterSend).await;
     assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_before_record_leaves_outcome_unknown() {
     let rounds = run_sqlite_rounds(KillPoint::At("before_record")).await;
     assert!(total(&rounds, |stats| stats.unknown) >= round_count(), "{rounds:?}");
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_before_reply_lets_retry_replay() {
     let rounds = run_sqlite_rounds(KillPoint::At("before_reply")).await;
     assert!(total(&rounds, |stats| stats.completed) >= round_count(), "{rounds:?}");
@@ -222,16 +227,19 @@ async fn kill_before_reply_lets_retry_replay() {
 
 /// Concurrent requests share one connection to the upstream here.
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_over_http2_causes_no_duplicates() {
     run_rounds(&[KillPoint::AfterSend, KillPoint::At("before_record")], by_tier(4, 6), run_http2_round).await;
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn control_executing_expired_claim_over_http2() {
     assert_caught(run_http2_round(KillPoint::AfterSend, 0, "retry").await, "executed 2 times");
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn control_executing_expired_claim() {
     let cases = [(KillPoint::AfterSend, 0), (KillPoint::AfterSend, 1), (KillPoint::At("before_record"), 0)];
     for result in join_all(cases.map(|(point, number)| run_round(point, number, "retry"))).await {
@@ -240,11 +248,13 @@ async fn control_executing_expired_claim() {
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn kill_on_postgres_causes_no_duplicates() {
     assert_survives_kills(by_tier(2, 4), Fixture::on_postgres).await;
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn control_executing_expired_claim_on_postgres() {
     assert_reexecution_caught(Fixture::on_postgres().await).await;
 }
@@ -289,6 +299,7 @@ async fn kill_while_peer_waits() -> Result<Stats, String> {
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn remote_waiter_gets_unknown_after_owner_is_killed() {
     let stats = kill_while_peer_waits().await.expect("history should be consistent");
     // Both keys executed once. The waiter and the later retry each got `outcome-unknown`.
@@ -320,6 +331,7 @@ async fn kill_before_recording() -> Result<Stats, String> {
 }
 
 #[tokio::test]
+#[ignore = "depends on a short lease in real time"]
 async fn outcome_is_recorded_before_response() {
     let stats = kill_before_recording().await.expect("history should be consistent");
     assert_eq!(stats.unknown, 1, "{stats:?}");

@@ -14,6 +14,7 @@ const VARIANTS: [RedisVariant; 4] =
     [RedisVariant::Redis, RedisVariant::Valkey, RedisVariant::Sentinels, RedisVariant::Cluster];
 
 #[tokio::test]
+#[ignore = "needs Valkey"]
 async fn concurrent_requests_execute_once() {
     // `by_tier` picks the larger number under `cargo xtask test --full`.
     let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 40) };
@@ -24,6 +25,7 @@ async fn concurrent_requests_execute_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs Valkey"]
 async fn store_deduplicates_with_one_client_per_gateway() {
     let workload = Workload { gateways: 6, clients: 6, rounds: by_tier(4, 10) };
     for variant in VARIANTS {
@@ -33,6 +35,7 @@ async fn store_deduplicates_with_one_client_per_gateway() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn kill_on_redis_causes_no_duplicates() {
     assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Redis)).await;
 }

@@ -23,6 +23,7 @@ fn variants() -> impl Iterator<Item = RedisVariant> {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn concurrent_requests_execute_once() {
     let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 20) };
     for variant in variants() {
@@ -32,6 +33,7 @@ async fn concurrent_requests_execute_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn store_deduplicates_with_one_client_per_gateway() {
     let workload = Workload { gateways: 6, clients: 6, rounds: by_tier(4, 10) };
     for variant in variants() {
@@ -78,6 +80,7 @@ async fn redis_faults_cause_no_duplicates() {
 
 /// Every round requires that all clients get the upstream's response and that it executes once.
 #[tokio::test]
+#[ignore = "slow"]
 async fn flushing_and_killing_redis_under_load_is_invisible_to_clients() {
     let workload = Workload { gateways: 2, clients: 64, rounds: by_tier(60, 300) };
     let kill = |server: &RedisServer| server.kill();

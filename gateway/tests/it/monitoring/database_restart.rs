@@ -72,16 +72,19 @@ async fn check_package(example: Example) {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn fastapi() {
     check_package(Example::AtMostOnceFastApi).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn django() {
     check_package(Example::AtMostOnceDjango).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn gateway() {
     let (server, database) = private_database().await;
     let application = Example::UnprotectedFastApi.start(&database).await;

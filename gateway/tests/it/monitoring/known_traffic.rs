@@ -164,27 +164,32 @@ async fn check_shares(shop: Shop) {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn shares_of_the_gateway_on_postgres() {
     check_shares(Shop::gateway(&postgres_url().await).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn shares_of_the_gateway_on_sqlite() {
     let directory = scratch_dir().expect("create directory");
     check_shares(Shop::gateway(&format!("sqlite:{}", directory.path().join("oncekey.db").display())).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn shares_of_the_gateway_on_redis() {
     check_shares(Shop::gateway(&redis(RedisVariant::Redis).await).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn shares_of_the_rust_library() {
     check_shares(Shop::library(Example::Axum).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn shares_of_the_python_package() {
     check_shares(Shop::library(Example::FastApi).await).await;
 }
@@ -226,6 +231,7 @@ async fn check_store(shop: Shop) {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn store_of_the_gateway() {
     check_store(Shop::gateway(&postgres_url().await).await).await;
 }
@@ -235,17 +241,20 @@ mod slow {
     use super::*;
 
     #[tokio::test]
+    #[ignore = "needs Prometheus"]
     async fn store_of_the_rust_library() {
         check_store(Shop::library(Example::Axum).await).await;
     }
 
     #[tokio::test]
+    #[ignore = "needs Prometheus"]
     async fn store_of_the_python_package() {
         check_store(Shop::library(Example::FastApi).await).await;
     }
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn gateways_agree_on_the_estimate_for_an_unchanged_table() {
     let (database, upstream) = (postgres_url().await, CountingUpstream::start().await);
     let first = Gateway::on_store(&database, &upstream.url(), "").await;
@@ -271,6 +280,7 @@ async fn check_accepted(prometheus: &Prometheus, route: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn share_of_202_on_the_gateway() {
     let upstream = CountingUpstream::start().await;
     let gateway = Gateway::start(&upstream.url(), "[[route]]\npath = '/orders'\nresponse_timeout = '5s'\n").await;
@@ -285,6 +295,7 @@ async fn share_of_202_on_the_gateway() {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn share_of_202_in_the_payment_example() {
     // `cargo xtask test` builds the programs of all packages into one directory.
     let program = |name: &str| Command::new(Path::new(env!("CARGO_BIN_EXE_oncekey")).with_file_name(name));
@@ -304,6 +315,7 @@ async fn share_of_202_in_the_payment_example() {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn overview_does_not_count_steps_as_requests() {
     let [provider, address] = [(); 2].map(|()| free_address().expect("allocate port"));
     let mut command = python_with_oncekey().expect("Python");

@@ -36,7 +36,7 @@ impl Prometheus {
         let mut command = Command::new("prometheus");
         command.current_dir(directory.path()).args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"]);
         command.args(["--log.level=warn", &format!("--web.listen-address={address}")]);
-        let mut process = Process::start(&mut command).expect("Prometheus starts; `cargo xtask test` installs it");
+        let mut process = Process::start(&mut command).expect("Prometheus starts; `cargo xtask ci` installs it");
         process.wait_until_ready(address, "/-/ready").await.expect("Prometheus should become ready");
         let prometheus = Self { client: Client::new(address), _process: process, _directory: directory };
         prometheus.wait_for_series("oncekey_build_info").await;

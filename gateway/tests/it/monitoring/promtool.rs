@@ -22,7 +22,7 @@ fn promtool(command: &str, subcommand: &str) -> Command {
 pub(super) fn check_metrics(text: &str) -> CheckResult {
     let mut command = promtool("check", "metrics");
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().expect("promtool starts; `cargo xtask test` installs it");
+    let mut child = command.spawn().expect("promtool starts; `cargo xtask ci` installs it");
     child.stdin.take().expect("stdin is piped").write_all(text.as_bytes()).expect("write to promtool");
     to_result(&child.wait_with_output().expect("wait for promtool"))
 }
@@ -37,7 +37,7 @@ pub(super) fn test_rules(files: &[impl AsRef<Path>]) -> CheckResult {
 
 fn run(mut command: Command, files: &[impl AsRef<Path>]) -> CheckResult {
     command.args(files.iter().map(AsRef::as_ref));
-    to_result(&command.output().expect("promtool starts; `cargo xtask test` installs it"))
+    to_result(&command.output().expect("promtool starts; `cargo xtask ci` installs it"))
 }
 
 /// Writes a file with one recording rule per expression.

@@ -48,6 +48,7 @@ fn expect_firing(alerts: &[&str]) -> Value {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus"]
 async fn reused_keys_and_a_stuck_transaction_raise_their_alerts() {
     let database = postgres_url().await;
     let application = Example::Axum.start(&database).await;

@@ -105,6 +105,7 @@ async fn unresponsive_server_times_out_and_recovers() {
 /// Acknowledged claims survive a server crash. Calls return `NotApplied` while the server is down,
 /// and the store reconnects afterwards.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn crashes_keep_acknowledged_claims() {
     let server = start_server(Release::V15, "");
     let database = migrated(&server).await;

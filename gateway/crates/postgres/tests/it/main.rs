@@ -23,7 +23,10 @@ mod postgres_15 {
 
 mod postgres_18 {
     use crate::fixture::direct_18;
-    oncekey_testkit::store::suite!(direct_18);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs PostgreSQL 18"]
+        direct_18
+    );
 }
 
 mod custom_schema {
@@ -38,7 +41,10 @@ mod encrypted {
 
 mod pgbouncer {
     use crate::fixture::pooled;
-    oncekey_testkit::store::suite!(pooled);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs PgBouncer"]
+        pooled
+    );
 }
 
 oncekey_testkit::store::namespace_suite!(crate::fixture::two_namespaces);

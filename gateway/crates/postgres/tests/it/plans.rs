@@ -52,6 +52,7 @@ async fn run_requests(store: &StoreHandle, keys: std::ops::Range<u32>) {
 
 /// Checks the server's scan counter after requests and a sweep on 5,000 unanalyzed records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PgBouncer"]
 async fn requests_never_scan_table() {
     for target in [Target::Postgres15, Target::Pooled] {
         let (database, db) = unanalyzed_database().await;
@@ -112,6 +113,7 @@ async fn gauges_sample_large_table() {
 /// Uses 100,000 unanalyzed records that are all running, all unexpired or all expired. As a control,
 /// a count that cannot use an index raises the scan counter.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PgBouncer"]
 async fn gauges_read_bounded_number_of_rows() {
     const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; SET enable_indexscan = off; \
         SET enable_bitmapscan = off; SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'unknown'";

@@ -26,6 +26,7 @@ async fn run_requests(store: &StoreHandle) {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn prepares_only_on_direct_connections() {
     let pooler = Pooler::start(&POSTGRES_15).expect("PgBouncer starts");
     for (address, parses) in [(POSTGRES_15.address(), 1), (pooler.address(), 10)] {
@@ -41,6 +42,7 @@ async fn prepares_only_on_direct_connections() {
 
 /// As a control, the second half shows that named statements fail behind PgBouncer.
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn leaves_no_state_in_pooled_sessions() {
     let database = migrated(&POSTGRES_15).await;
     let pooler = Pooler::start_with(&POSTGRES_15, 2).expect("PgBouncer starts");

@@ -36,6 +36,7 @@ fn schema_error(error: &StoreError) -> &SchemaError {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PgBouncer"]
 async fn concurrent_migrations_succeed() {
     let database = POSTGRES_15.database().await.expect("new database should be created");
     let mut nodes = JoinSet::new();
@@ -112,6 +113,7 @@ async fn application_schema_is_left_alone() {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn schemas_keep_separate_records() {
     let database = migrated(&POSTGRES_15).await;
     open_with_server_clock(&POSTGRES_15.url(&database)).await.grant("k").await;

@@ -59,6 +59,7 @@ async fn complete(db: &SqlClient, claim: &ClaimRequest) -> Result<(), String> {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL 18"]
 async fn either_the_application_or_the_gateway_ends_an_attempt() {
     let (store, db) = setup(Target::Postgres18).await;
     let release = Outcome { event: Event::Release, response: None };
@@ -138,6 +139,7 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn no_write_waits_for_a_row_that_an_application_holds() {
     for target in [Target::Postgres15, Target::Pooled] {
         let (store, db) = setup(target).await;

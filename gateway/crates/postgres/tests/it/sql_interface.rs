@@ -71,6 +71,7 @@ async fn only_id(store: &StoreHandle) -> OperationId {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn store_reads_counts_purges_and_sweeps_the_records() {
     for target in [Target::Postgres15, Target::Postgres18, Target::Pooled] {
         let (db, store, _database) = open(target).await;

@@ -93,6 +93,7 @@ async fn absent_standby_stalls_until_commits_need_none() {
 
 /// This runs on both releases in every tier, because they name the waits differently.
 #[tokio::test]
+#[ignore = "needs PostgreSQL 18"]
 async fn hanging_disk_leaves_few_processes() {
     let directory = scratch_dir().expect("directory");
     // The server may run as another user.
@@ -116,6 +117,7 @@ async fn hanging_disk_leaves_few_processes() {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn locked_tables_leave_few_processes_in_another_schema_behind_pgbouncer() {
     let database = POSTGRES_15.database().await.expect("database");
     let url = format!("{}?oncekey_schema=custom", PGBOUNCER.url(&database));

@@ -84,6 +84,7 @@ async fn check_modes(release: Release) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL 18"]
 async fn plaintext_server_needs_disable_or_prefer() {
     for server in [&POSTGRES_15, &POSTGRES_18] {
         let database = migrated(server).await;

@@ -11,6 +11,7 @@ use crate::fixture::{open, options};
 
 /// The old master cannot be demoted here, so it never returns an error that would reveal the failover.
 #[tokio::test]
+#[ignore = "needs Redis Sentinel"]
 async fn planned_sentinel_failover_moves_writes_to_new_master() {
     let start = || {
         let sentinels = RedisSentinels::start(RedisRelease::Redis7, 1, "")?;
@@ -34,6 +35,7 @@ async fn planned_sentinel_failover_moves_writes_to_new_master() {
 
 /// A starting gateway repeats this call alone until it succeeds, so no other call would find the new master for it.
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn guarantee_is_read_from_the_new_master_after_a_cluster_failover() {
     let start = || RedisCluster::start(RedisRelease::Redis7, "");
     let cluster = Arc::new(spawn_blocking(start).await.expect("join task").expect("cluster starts"));

@@ -197,6 +197,7 @@ async fn claim_waits_for_loading_server() {
 }
 
 #[tokio::test]
+#[ignore = "needs Valkey"]
 async fn full_server_rejects_claims_but_records_outcomes() {
     for release in [RedisRelease::Redis7, RedisRelease::Valkey9] {
         check_full_server(release).await;

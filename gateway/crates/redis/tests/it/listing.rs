@@ -21,6 +21,7 @@ async fn insert_many(store: &StoreHandle, name: &str, count: usize) -> BTreeSet<
 }
 
 #[tokio::test]
+#[ignore = "needs Valkey"]
 async fn pages_cover_all_records_while_the_keyspace_grows() {
     for url in [REDIS_7.url(), REDIS_CLUSTER_URL.clone(), VALKEY_CLUSTER_URL.clone()] {
         // The pattern for this prefix also matches the keys of `other`, and `[` is special in patterns.
@@ -85,6 +86,7 @@ async fn restart_interrupts_listing() {
 
 /// The slot's records could move to a server that the scan has already finished.
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn slot_migration_interrupts_listing() {
     let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, "")).await.expect("join task");
     let cluster = Arc::new(cluster.expect("start cluster"));

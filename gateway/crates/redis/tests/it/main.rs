@@ -16,19 +16,31 @@ mod redis_7 {
 }
 
 mod valkey_9 {
-    oncekey_testkit::store::suite!(crate::fixture::valkey_9);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs Valkey"]
+        crate::fixture::valkey_9
+    );
 }
 
 mod sentinel {
-    oncekey_testkit::store::suite!(crate::fixture::sentinel);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs Redis Sentinel"]
+        crate::fixture::sentinel
+    );
 }
 
 mod cluster {
-    oncekey_testkit::store::suite!(crate::fixture::cluster);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs Redis Cluster"]
+        crate::fixture::cluster
+    );
 }
 
 mod valkey_cluster {
-    oncekey_testkit::store::suite!(crate::fixture::valkey_cluster);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs Valkey"]
+        crate::fixture::valkey_cluster
+    );
 }
 
 mod encrypted_redis_7 {
@@ -36,11 +48,17 @@ mod encrypted_redis_7 {
 }
 
 mod encrypted_valkey_cluster {
-    oncekey_testkit::store::suite!(crate::fixture::encrypted_valkey_cluster);
+    oncekey_testkit::store::suite!(
+        #[ignore = "needs Valkey"]
+        crate::fixture::encrypted_valkey_cluster
+    );
 }
 
 mod tls_and_acl {
     oncekey_testkit::store::suite!(crate::tls::secured);
 }
 
-oncekey_testkit::store::namespace_suite!(crate::fixture::two_namespaces);
+oncekey_testkit::store::namespace_suite!(
+    #[ignore = "needs Redis Cluster"]
+    crate::fixture::two_namespaces
+);

@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use crate::fixture::{key_script, open, options};
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn times_come_from_server_clock() {
     const AHEAD: Duration = Duration::from_hours(10 * 24);
     let server = spawn_blocking(|| RedisServer::start_with_clock_offset(AHEAD.as_secs().cast_signed(), &[]))

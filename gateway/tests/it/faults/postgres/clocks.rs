@@ -87,6 +87,7 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn clock_jump_does_not_expire_records() {
     for release in Release::for_tier() {
         let stats = jump_clock(release, Sweeper::Gateways).await.expect("history should be consistent");
@@ -96,6 +97,7 @@ async fn clock_jump_does_not_expire_records() {
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn control_sweep_trusting_clock() {
     assert_caught(jump_clock(Release::V15, Sweeper::Operator).await, "executed 2 times");
 }

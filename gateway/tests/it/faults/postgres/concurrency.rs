@@ -30,6 +30,7 @@ async fn store_deduplicates_with_one_client_per_gateway() {
 
 /// Half of the clients share one key. All get a response, and new claims do not starve outcome writes.
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn two_connections_serve_500_clients() {
     const CLIENTS: usize = 500;
     let pooler = blocking(|| Pooler::start_with(&POSTGRES_15, 2)).await.expect("start server");

@@ -80,6 +80,7 @@ async fn crash_during_execution_causes_no_duplicates() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn control_losing_claims_in_crash() {
     assert_eventually_duplicates(async || crash_during_execution(ASYNC_COMMIT).await).await;
 }

@@ -46,6 +46,7 @@ async fn cut_under_load(statements: &[&'static str], at: CutPoint) -> Result<Sta
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn interrupted_claim_executes_once() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
         let stats = cut_under_load(&[CLAIM], at).await.expect("history should be consistent");
@@ -54,6 +55,7 @@ async fn interrupted_claim_executes_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn interrupted_outcome_is_recorded() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
         let stats = cut_under_load(&[OUTCOME], at).await.expect("history should be consistent");
@@ -62,6 +64,7 @@ async fn interrupted_outcome_is_recorded() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn interrupted_sweep_preserves_records() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
         let stats = cut_under_load(&[MARK_UNKNOWN, DELETE_EXPIRED], at).await.expect("history should be consistent");

@@ -94,6 +94,7 @@ async fn run_with_full_disk(release: Release, fail_open: bool) -> Result<Stats, 
 }
 
 #[tokio::test]
+#[ignore = "needs a private mount"]
 async fn full_disk_rejects_claims_and_preserves_outcomes() {
     for release in Release::for_tier() {
         let stats = run_with_full_disk(release, false).await.expect("history should be consistent");
@@ -102,6 +103,7 @@ async fn full_disk_rejects_claims_and_preserves_outcomes() {
 }
 
 #[tokio::test]
+#[ignore = "needs a private mount"]
 async fn control_failing_open() {
     assert_caught(run_with_full_disk(Release::V15, true).await, "executed without a claim");
 }

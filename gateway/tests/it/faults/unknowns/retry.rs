@@ -40,6 +40,7 @@ async fn kill_repeatedly(fixture: Fixture, builder: &GatewayBuilder, point: &str
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn operation_takes_effect_once_despite_kills() {
     join_all(KILL_POINTS.map(async |point| {
         // Three attempts may be killed, and the fourth finishes.

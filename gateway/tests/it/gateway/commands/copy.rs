@@ -98,6 +98,7 @@ async fn insert_samples(store: &StoreHandle) {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn every_field_of_every_namespace_survives_every_store() {
     let directory = scratch_dir().expect("create directory");
     let first = sqlite_url(&directory, "old.db");
@@ -141,6 +142,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn stores_report_leases_and_conflicts() {
     let directory = scratch_dir().expect("create directory");
     for url in empty_stores(&directory).await {
@@ -252,6 +254,7 @@ async fn outdated_copy_is_refused_as_a_destination() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn empty_source_causes_a_warning() {
     let directory = scratch_dir().expect("create directory");
     let output = copy(&redis(RedisVariant::Cluster).await, &sqlite_url(&directory, "new.db"));

@@ -30,6 +30,7 @@ fn screenshot_dir() -> PathBuf {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn dashboard_shows_traffic_and_changes_records() {
     let upstream = CountingUpstream::start().await;
     let settings = "namespace = 'shop'\n[admin]\ntoken = 'env:TOKEN'\nread_token = 'env:READ_TOKEN'\n\

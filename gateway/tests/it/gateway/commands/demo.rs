@@ -55,6 +55,7 @@ async fn stop_and_count_executions(mut demo: Process) -> usize {
 }
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn printed_commands_show_replay_and_mismatch() {
     // Occupy the documented ports, unless another process already has.
     let mut listeners = Vec::new();
@@ -98,6 +99,7 @@ async fn printed_commands_show_replay_and_mismatch() {
 }
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn printed_commands_start_and_poll_a_long_payment() {
     let directory = scratch_dir().expect("create directory");
     let (demo, banner) = start_demo(&mut oncekey(), &FREE_PORTS, directory.path()).await;
@@ -143,6 +145,7 @@ async fn requested_address_in_use_is_an_error() {
 }
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn traffic_shows_every_kind_of_request_and_stops_on_ctrl_c() {
     let directory = scratch_dir().expect("create directory");
     let options = [&FREE_PORTS[..], &["--traffic"]].concat();

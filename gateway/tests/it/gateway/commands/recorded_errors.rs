@@ -64,6 +64,7 @@ async fn command_resolves_a_recorded_error_on_every_store() {
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn dashboard_resolves_a_recorded_error() {
     let upstream = CountingUpstream::start().await;
     let nodes = nodes_with_an_error(&postgres_url().await, &upstream, "").await;

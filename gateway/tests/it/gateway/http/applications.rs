@@ -59,6 +59,7 @@ async fn assert_survives_idle_close(application: &AppUpstream, settings: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn upstream_idle_close_loses_no_requests() {
     let (python, node) = (PythonUpstream::start().await, NodeUpstream::start().await);
     let (python, node) = (python.expect("start FastAPI"), node.expect("start Express"));
@@ -66,6 +67,7 @@ async fn upstream_idle_close_loses_no_requests() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn http2_upstream_idle_close_loses_no_requests() {
     let (python, node) = (PythonHttp2Upstream::start().await, NodeHttp2Upstream::start().await);
     let (python, node) = (python.expect("start FastAPI"), node.expect("start Node.js server"));

@@ -23,6 +23,7 @@ async fn run(program: &str, arguments: &[&str]) -> String {
 const HEADER_ARGS: [&str; 4] = ["-H", "X-Account-Id: acc-1", "-H", "Content-Type: application/json"];
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn curl_gets_replay_and_mismatch() {
     let (upstream, gateway) = setup("[defaults]\nmax_request_size = \"8KiB\"\n").await;
     let url = format!("http://{}/orders", gateway.address);
@@ -44,6 +45,7 @@ async fn curl_gets_replay_and_mismatch() {
 
 /// Sends 50 requests for each of eight keys, over two connections with ten streams each.
 #[tokio::test]
+#[ignore = "needs h2load"]
 async fn h2load_executes_each_key_once() {
     let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");

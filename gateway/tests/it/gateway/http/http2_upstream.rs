@@ -36,6 +36,7 @@ async fn replay_matches_with_any_framing() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn concurrent_keys_execute_once_each() {
     let upstream = CountingUpstream::start_http2().await;
     let gateway =
@@ -66,6 +67,7 @@ async fn trailers_are_recorded_without_te_header() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn large_bodies_are_streamed() {
     let upstream = CountingUpstream::start_http2().await;
     let gateway = Gateway::start(&upstream.url(), HTTP2_CONFIG).await;

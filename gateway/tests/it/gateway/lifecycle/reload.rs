@@ -279,6 +279,7 @@ async fn control_mixed_config_and_lost_requests() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn reloads_under_load_are_atomic() {
     let (upstream, mut gateway) = setup(&CONFIGS[0].settings()).await;
     let stop = std::sync::Arc::new(AtomicBool::new(false));

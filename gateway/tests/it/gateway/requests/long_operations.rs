@@ -287,6 +287,7 @@ async fn operations_execute_once_across_nodes_on_postgres() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn operations_execute_once_across_nodes_on_redis() {
     assert_operations_execute_once(&redis(RedisVariant::Cluster).await).await;
 }
@@ -303,11 +304,13 @@ async fn crash_is_reported_once_the_lease_ends_on_postgres() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis Cluster"]
 async fn crash_is_reported_once_the_lease_ends_on_redis() {
     assert_crash_is_reported_once_the_lease_ends(&redis(RedisVariant::Cluster).await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs Chromium"]
 async fn chromium_polls_from_another_origin() {
     let api = free_address().expect("allocate port");
     let gateway =

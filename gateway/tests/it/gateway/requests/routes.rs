@@ -5,6 +5,7 @@ use oncekey_testkit::{CountingUpstream, NodeUpstream, TestRequest};
 use crate::gateway::harness::{Gateway, assert_problem, keyed, setup};
 
 #[tokio::test]
+#[ignore = "needs Node.js"]
 async fn every_spelling_that_express_accepts_executes_once() {
     let application = NodeUpstream::start().await.expect("start Express");
     let gateway = Gateway::start(&application.url(), "[[route]]\npath = '/orders'\nkey = 'required'").await;

@@ -19,6 +19,7 @@ async fn reconfigure(server: &PostgresServer, sql: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn guarantee_downgrade_is_reported_without_exit() {
     let upstream = CountingUpstream::start().await;
     let server = start_postgres("fsync = on").await;

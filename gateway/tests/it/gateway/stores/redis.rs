@@ -31,6 +31,7 @@ async fn weak_durability_fails_required_guarantee() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn guarantee_tracks_config_changes() {
     let upstream = CountingUpstream::start().await;
     let server = start_redis("appendonly yes\nappendfsync always").await;

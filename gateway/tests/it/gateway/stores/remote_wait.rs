@@ -55,6 +55,7 @@ async fn assert_wakes_waiter(server: SocketAddr) {
 }
 
 #[tokio::test]
+#[ignore = "needs PgBouncer"]
 async fn remote_outcome_wakes_waiter_through_pgbouncer() {
     let pooler = blocking(|| Pooler::start(&POSTGRES_15)).await.expect("start server");
     assert_wakes_waiter(pooler.address()).await;

@@ -252,6 +252,7 @@ async fn replay_all(backend: Backend) {
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
     let install_and_dump = async |snapshot: Option<&Path>| {
         let Store::Postgres(server) = Store::start(Backend::Postgres, REPLAYED_AT, snapshot) else { unreachable!() };
@@ -267,16 +268,19 @@ async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn records_of_each_release_replay_from_sqlite() {
     replay_all(Backend::Sqlite).await;
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn records_of_each_release_replay_from_postgres() {
     replay_all(Backend::Postgres).await;
 }
 
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn records_of_each_release_replay_from_redis() {
     replay_all(Backend::Redis).await;
 }

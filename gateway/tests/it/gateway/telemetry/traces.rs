@@ -272,6 +272,7 @@ async fn spans_are_exported_over_grpc() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn collector_outage_does_not_affect_requests_or_shutdown() {
     let upstream = CountingUpstream::start().await;
     let silent = TcpListener::bind("127.0.0.1:0").expect("allocate port");

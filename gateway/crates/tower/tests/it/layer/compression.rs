@@ -115,6 +115,7 @@ async fn decode_memory_is_released_before_execution() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn concurrent_large_bodies_all_succeed() {
     let harness = Harness::new(Upstream::counting()).await;
     let body = gzip(format!("[{}0]", "1,".repeat(300_000)), 6);

@@ -31,21 +31,25 @@ fn check_redis(seed: u64, encryption: Encryption) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn guarantees_hold_on_postgres() {
     check_postgres(3, Encryption::Off);
 }
 
 #[test]
+#[ignore = "slow"]
 fn guarantees_hold_on_encrypted_postgres() {
     check_postgres(4, Encryption::On);
 }
 
 #[test]
+#[ignore = "slow"]
 fn guarantees_hold_on_redis() {
     check_redis(5, Encryption::Off);
 }
 
 #[test]
+#[ignore = "slow"]
 fn guarantees_hold_on_encrypted_redis() {
     check_redis(6, Encryption::On);
 }

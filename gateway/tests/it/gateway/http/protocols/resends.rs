@@ -5,6 +5,7 @@ use crate::compatibility::proxies::{Proxy, Software};
 use crate::gateway::harness::keyed;
 
 #[tokio::test]
+#[ignore = "needs Caddy"]
 async fn caddy_does_not_resend_a_request_without_a_body() {
     // `always` is the negative control.
     for (mode, executions) in [("auto", 1), ("never", 1), ("always", 2)] {

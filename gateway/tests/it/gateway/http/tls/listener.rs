@@ -10,6 +10,7 @@ use crate::gateway::harness::{order, raw_order, setup};
 use crate::server::blocking;
 
 #[tokio::test]
+#[ignore = "needs curl"]
 async fn curl_gets_replay_over_tls12_and_tls13() {
     let certs = TlsFixture::new();
     let (upstream, gateway) = setup(&certs.listener_settings()).await;

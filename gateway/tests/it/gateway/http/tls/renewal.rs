@@ -47,6 +47,7 @@ async fn renew(gateway: &mut Gateway, certs: &TlsFixture, connector: &TestConnec
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn renewal_does_not_fail_requests() {
     let certs = TlsFixture::new();
     let (upstream, mut gateway) = setup(&certs.listener_settings()).await;

@@ -120,16 +120,19 @@ async fn rotate(store: Option<String>, cache_config: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rotation_on_sqlite_preserves_records() {
     rotate(None, "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rotation_on_postgres_preserves_records() {
     rotate(Some(postgres_url().await), "").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Redis Cluster"]
 async fn rotation_on_redis_preserves_records() {
     rotate(Some(redis(RedisVariant::Cluster).await), "").await;
 }

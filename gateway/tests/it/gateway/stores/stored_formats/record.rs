@@ -148,6 +148,7 @@ fn snapshot(store: &Store) -> Vec<u8> {
 
 /// Writes a set to `target/tmp/stored-formats/VERSION`, and checks that the same build can replay it.
 #[tokio::test]
+#[ignore = "needs faketime"]
 async fn new_set_can_be_replayed() {
     let version = env!("CARGO_PKG_VERSION");
     let set = Path::new(env!("CARGO_TARGET_TMPDIR")).join("stored-formats").join(version);
