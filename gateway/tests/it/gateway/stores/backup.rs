@@ -36,6 +36,7 @@ async fn back_up_and_restore(kind: &str, store: &str, prepare: impl FnOnce(&Path
 }
 
 #[tokio::test]
+#[ignore = "needs sqlite3"]
 async fn restored_sqlite_store_replays() {
     let directory = scratch_dir().expect("create directory");
     back_up_and_restore("SQLite", &sqlite_url(&directory, "old.db"), |_| sqlite_url(&directory, "new.db")).await;
