@@ -91,7 +91,7 @@ async fn absent_standby_stalls_until_commits_need_none() {
     }
 }
 
-/// This runs on both releases in every tier, because they name the waits differently.
+/// This runs on both releases even in the default tier, because they name the waits differently.
 #[tokio::test]
 #[ignore = "needs PostgreSQL 18"]
 async fn hanging_disk_leaves_few_processes() {
