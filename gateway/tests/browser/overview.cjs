@@ -56,7 +56,7 @@ const restoreResponses = (page) => page.unrouteAll({ behavior: "wait" });
 async function showsFigures(page) {
   await alert(page, "3 operations with an unknown outcome").waitFor();
   await alert(page, "2 keyed requests matched no route").waitFor();
-  assert.ok(await alert(page, "Nothing needs action").isHidden());
+  assert.ok(await alert(page, "No unknown or stuck operations").isHidden());
   assert.match(await visibleText(page.locator("#attention tbody tr").first()),
     /^unknown POST \/orders upstream status 502 acc-many m-2 .* ago$/);
   assert.match(await visibleText(page.locator("#status")), /^Gateway ready .* Guarantee at most once Access read-write$/);
@@ -191,7 +191,7 @@ async function reportsThatAllIsWell(page) {
     Object.assign(metrics.recent.requests, { keyed: 100, in_progress: 30, accepted: 30 });
   });
   await refresh(page);
-  await alert(page, "Nothing needs action").waitFor();
+  await alert(page, "No unknown or stuck operations").waitFor();
   assert.ok(await page.locator("#attention").isHidden());
   assert.equal(await page.title(), "oncekey");
   await restoreResponses(page);

@@ -1,11 +1,11 @@
 // Finds and resolves a recorded 500 in the dashboard. See tests/it/gateway/commands/recorded_errors.rs.
 //
-// Usage: node recorded_error.cjs URL SCREENSHOT_DIRECTORY
+// Usage: node recorded_error.cjs URL RESTARTED_GATEWAY_URL SCREENSHOT_DIRECTORY
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
 
-const [url, screenshots] = process.argv.slice(2);
+const [url, restartedUrl, screenshots] = process.argv.slice(2);
 const screenshot = (page, name) => page.screenshot({ path: `${screenshots}/recorded-error-${name}.png` });
 const row = (page, key) => page.locator("#records tbody tr", { hasText: key });
 
@@ -13,9 +13,9 @@ async function openResolveDialog(context) {
   const page = await context.newPage();
   await page.goto(url);
   await row(page, "paid").waitFor();
-  const banner = page.locator("#alerts .warning", { hasText: "1 recorded 5xx response" });
+  const banner = page.locator("#alerts .warning", { hasText: "A 5xx was recorded or replayed 2 times" });
   await banner.waitFor();
-  assert.ok(await page.getByText("Nothing needs action").isHidden());
+  assert.ok(await page.getByText("No unknown or stuck operations").isHidden());
   await screenshot(page, "banner");
   await banner.getByRole("button", { name: "Show records" }).click();
   await row(page, "paid").waitFor({ state: "detached" });
@@ -26,9 +26,25 @@ async function openResolveDialog(context) {
   return page;
 }
 
+/** A restarted gateway has counted nothing, although the order is still blocked. */
+async function claimsOnlyWhatItHasChecked(context) {
+  const page = await context.newPage();
+  await page.goto(restartedUrl);
+  const banner = page.locator("#alerts .ok");
+  assert.equal(await banner.locator("strong").innerText(), "No unknown or stuck operations");
+  await row(page, "paid").waitFor();
+  await screenshot(page, "restarted");
+  await banner.getByRole("button", { name: "Search for other 5xx" }).click();
+  await row(page, "paid").waitFor({ state: "detached" });
+  await row(page, "charged").waitFor();
+  await page.close();
+}
+
 async function check(context) {
   const errors = [];
   context.on("weberror", (error) => errors.push(error.error().message));
+
+  await claimsOnlyWhatItHasChecked(context);
 
   // A second tab is about to make the opposite decision.
   const stale = await openResolveDialog(context);

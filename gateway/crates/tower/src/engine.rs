@@ -51,7 +51,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use oncekey_core::OperationId;
+use oncekey_core::{OperationId, RecordedResponse};
 use oncekey_store::{Clock, Event, Outcome, OwnerId, Record, RecordSnapshot, StoreError, StoreHandle, Timestamp};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
@@ -132,10 +132,21 @@ impl Engine {
                 }
                 (result, _) => (id, result),
             };
-            if matches!(result, CallResult::Reply(Reply::Replayed { .. })) {
+            if let CallResult::Reply(Reply::Replayed { response, retryable, .. }) = &result {
                 self.node.cache.count_replay(id);
+                if !retryable {
+                    self.count_replayed_error(response);
+                }
             }
             (id, result)
+        }
+    }
+
+    /// Counts the replay of a completed record's response if that is a 5xx (protocol rule A5). The process that
+    /// recorded the error may have exited before Prometheus saw its count, and no alert would fire otherwise.
+    pub(crate) fn count_replayed_error(&self, response: &RecordedResponse) {
+        if response.status.is_server_error() {
+            self.node.counters.recorded_errors.increment(1);
         }
     }
 

@@ -1,6 +1,7 @@
 //! PostgreSQL restarts under running at-most-once handlers, whose 500s are then recorded. An operator follows the alert
 //! and its runbook until every order is placed.
 
+use std::cell::Cell;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -26,7 +27,12 @@ async fn private_database() -> (Arc<PostgresServer>, String) {
 /// `process` is the one that runs oncekey. It takes orders at `address`, and serves its metrics at `metrics`.
 async fn check(server: Arc<PostgresServer>, database: &str, process: &Process, [address, metrics]: [SocketAddr; 2]) {
     let (client, prometheus) = (Client::new(address), Prometheus::scraping(metrics).await);
-    let send = async |key: i64| client.call(&order("/orders", &key.to_string())).await.expect("response");
+    let errors = Cell::new(0);
+    let send = async |key: i64| {
+        let response = client.call(&order("/orders", &key.to_string())).await.expect("response");
+        errors.set(errors.get() + i64::from(response.status == 500));
+        response
+    };
     let send_all = async || join_all((0..ORDERS).map(send)).await;
     prometheus.wait_for_series("oncekey_recorded_errors_total == 0").await;
 
@@ -61,7 +67,7 @@ async fn check(server: Arc<PostgresServer>, database: &str, process: &Process, [
     let scrape = Client::new(metrics).call(&TestRequest::get("/metrics")).await.expect("response").body;
     let scrape = String::from_utf8_lossy(&scrape);
     let count = scrape.lines().find_map(|line| line.strip_prefix("oncekey_recorded_errors_total "));
-    assert_eq!(count.map(|count| count.trim_end_matches(".0").parse()), Some(Ok(ORDERS)), "replays do not count");
+    assert_eq!(count.map(|count| count.trim_end_matches(".0").parse()), Some(Ok(errors.get())), "each 500 counts");
 }
 
 async fn check_package(example: Example) {

@@ -141,6 +141,9 @@ impl LayerState {
         if state == EffectiveState::Absent || asks_for_post {
             return not_found(route);
         }
+        if let (EffectiveState::Completed, Some(recorded)) = (state, &snapshot.response) {
+            self.engine.count_replayed_error(recorded);
+        }
         let mut response = self.recorded_response(&snapshot, state, route, &head);
         if wait.is_some() {
             response.headers_mut().insert(PREFERENCE_APPLIED, HeaderValue::from_static("wait"));

@@ -21,9 +21,9 @@ async fn nodes_with_an_error(store: &str, upstream: &CountingUpstream, settings:
         let replay = node.send(&payment()).await;
         assert_eq!((replay.status.as_u16(), replay.is_replay()), (500, true));
     }
-    // Only the node that recorded the error counts it, and no replay counts.
-    first.wait_for_metric("oncekey_recorded_errors_total 1").await;
-    second.wait_for_metric("oncekey_recorded_errors_total 0").await;
+    // Each node counts its replay, and the first one has also counted the error when it recorded it.
+    first.wait_for_metric("oncekey_recorded_errors_total 2").await;
+    second.wait_for_metric("oncekey_recorded_errors_total 1").await;
     [first, second]
 }
 
@@ -68,9 +68,11 @@ async fn command_resolves_a_recorded_error_on_every_store() {
 async fn dashboard_resolves_a_recorded_error() {
     let upstream = CountingUpstream::start().await;
     let nodes = nodes_with_an_error(&postgres_url().await, &upstream, "").await;
+    let restarted = nodes[0].start_peer_with_env(&[KEY_1], &upstream.url(), "").await;
     let mut browser = node().expect("Node.js is installed");
     browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/recorded_error.cjs"));
-    browser.arg(format!("http://{}", nodes[0].admin)).arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
+    browser.args([&nodes[0], &restarted].map(|node| format!("http://{}", node.admin)));
+    browser.arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
     let mut browser = Process::start(&mut browser).expect("start Node.js");
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
     assert!(status.success(), "{:?}", browser.stderr().all());

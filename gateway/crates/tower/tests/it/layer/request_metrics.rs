@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Request, Response};
-use metrics_util::debugging::{DebugValue, Snapshotter};
+use metrics_util::debugging::{DebugValue, DebuggingRecorder, Snapshotter};
 use oncekey_core::problem::Code;
 use oncekey_testkit::by_tier;
 use oncekey_testkit::store::{Fault, Op, advance_time};
@@ -242,4 +242,35 @@ async fn duplicates_count_as_waited_or_rejected() {
         client.await.unwrap();
     }
     assert_eq!(harness.take_request_counts(), orders_counts([("executed", 1), ("waited", 2), ("rejected", 1)]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn recorded_5xx_counts_again_for_each_waiter_retry_and_poll() {
+    // A 521 leaves the record `failed`, so the waiter and the poll get it, but the retry executes again.
+    for (status, expected) in [(500, [2, 1, 1]), (599, [2, 1, 1]), (499, [0; 3]), (521, [0; 3])] {
+        let (gate, upstream) = gated(move |_| Ok(Response::builder().status(status).body(full("")).unwrap()));
+        let engine_metrics = DebuggingRecorder::new();
+        let _guard = metrics::set_default_local_recorder(&engine_metrics);
+        let harness = Setup::with_route(orders().response_timeout(MINUTE)).start(upstream).await;
+        let take_count = || {
+            let mut all = engine_metrics.snapshotter().snapshot().into_vec().into_iter();
+            all.find(|(key, ..)| key.key().name() == "oncekey_recorded_errors_total").unwrap().3
+        };
+        let mut counts = Vec::new();
+
+        let first_and_waiter = [(); 2].map(|()| harness.spawn(order("k")));
+        run_pending_tasks().await;
+        gate.notify_one();
+        for response in first_and_waiter {
+            assert_eq!(response.await.unwrap().status(), status);
+        }
+        counts.push(take_count());
+        gate.notify_one();
+        let poll = Request::get(format!("/oncekey/operations/{}", id("k"))).header("X-Account-Id", "acc-1");
+        for request in [order("k"), poll.body(full("")).unwrap()] {
+            assert_eq!(harness.send(request).await.status(), status);
+            counts.push(take_count());
+        }
+        assert_eq!(counts, expected.map(DebugValue::Counter), "{status}");
+    }
 }
