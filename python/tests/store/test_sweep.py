@@ -95,6 +95,23 @@ def test_lag_rises_while_sweeps_fail(database: Database, kind: str) -> None:
         wait_until("the end of the lag", lambda: server.metric("oncekey_sweep_lag_seconds") == 0)
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize("server_kind", ["asyncpg", "gunicorn"])
+def test_slow_sweep_reports_its_lag_and_continues_without_a_pause(database: Database, server_kind: str) -> None:
+    add_records(database, 2000)
+    database.execute(
+        "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END';"
+        "CREATE TRIGGER wait AFTER DELETE ON oncekey.idempotency_keys EXECUTE FUNCTION wait();"
+        "UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 hour'"
+    )
+    with Server.start(database, server_kind, sweep_interval=3600, store_timeout=60) as server:
+        server.start_background_work()
+        wait_until("the lag", lambda: server.metric("oncekey_sweep_lag_seconds") >= 3600)
+        database.execute("DROP FUNCTION wait CASCADE")
+        wait_until("the end of the lag", lambda: server.metric("oncekey_sweep_lag_seconds") == 0)
+    assert database.count(EXPIRED) == 0
+
+
 def test_background_sweep_goes_on_until_a_backlog_is_gone(database: Database) -> None:
     add_records(database, 10_500)
     with Server.start(database, "asyncpg", sweep_interval=3600):

@@ -179,6 +179,25 @@ async fn lag_follows_an_overdue_record_without_further_requests() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
+async fn slow_sweep_reports_its_lag_and_continues_without_a_pause() {
+    let (shop, metrics) = (Shop::open().await, Metrics::capture());
+    shop.execute(BACKLOG_ON_SLOW_DISK).await;
+    shop.execute(
+        "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END';
+         CREATE TRIGGER wait AFTER DELETE ON oncekey.idempotency_keys EXECUTE FUNCTION wait();
+         UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 hour'",
+    )
+    .await;
+    let once = shop.once().await.sweep_interval(Duration::from_hours(1));
+    send(&once, "k", "insert a").await;
+    wait_until("the lag", async || (metrics.get("oncekey_sweep_lag_seconds") > 3600.0).then_some(())).await;
+    shop.execute("DROP FUNCTION wait CASCADE").await;
+    metrics.wait_for("oncekey_sweep_lag_seconds", 0.0).await;
+    assert_eq!(metrics.get("oncekey_records_deleted_total"), 1500.0);
+}
+
+#[tokio::test]
 async fn sweep_that_hangs_reports_the_store_as_down() {
     let (shop, metrics) = (Shop::open().await, Metrics::capture());
     let (once, gate) = (shop.once().await, shop.close_gate().await);
