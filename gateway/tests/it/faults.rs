@@ -13,6 +13,7 @@ mod full_disk;
 mod history;
 mod http2;
 mod kills;
+mod overload;
 mod panics;
 mod pauses;
 mod postgres;

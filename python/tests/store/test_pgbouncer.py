@@ -38,6 +38,8 @@ def test_claim_database_serves_a_request_that_has_the_last_connection_of_pgbounc
         for _ in range(PGBOUNCER_POOL_SIZE - 1):
             others.enter_context(pooled.connect()).execute("BEGIN")
         assert server.post("/at-most-once/atomic", "key", "insert order").status_code == status
+        for hint in ("CLAIM_DATABASE", "this process may be overloaded"):
+            assert (hint in server.log()) == (status == 503)
     assert database.entries("key") == entries
 
 

@@ -12,7 +12,7 @@ use super::Sql;
 use crate::command::oncekey;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples");
-const TEST_APPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testkit/apps");
+pub(crate) const TEST_APPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testkit/apps");
 
 /// gunicorn imports the application once, so it replaces a killed worker in a fraction of a second.
 const GUNICORN: &str = "-m gunicorn --preload --no-control-socket";
