@@ -1,7 +1,8 @@
-"""Serves the guide's view for a hosted checkout, a variant that derives the provider's key, and their webhook."""
+"""Serves the guide's view and webhook for a hosted checkout, and a variant that derives the provider's key."""
 
 import os
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import stripe
@@ -42,12 +43,14 @@ app = get_wsgi_application()
 from django.contrib.auth.decorators import login_required  # noqa: E402
 from django.contrib.auth.models import User  # noqa: E402
 
-stripe_client = stripe.StripeClient("sk_test_example", base_addresses={"api": os.environ["PROVIDER_URL"]})
+stripe_client = stripe.StripeClient(
+    "sk_test_example", base_addresses={"api": os.environ["PROVIDER_URL"]}, http_client=stripe.RequestsClient(timeout=60)
+)
 
 
 class Order(models.Model):
     cart = models.TextField()
-    session_id = models.TextField()
+    item = models.TextField()
     status = models.TextField(default="pending")
 
     class Meta:
@@ -55,38 +58,60 @@ class Order(models.Model):
         db_table = "orders"
 
     def line_items(self) -> list[dict[str, object]]:
-        return [{"price": self.cart, "quantity": 1}]
+        return [{"price": self.item, "quantity": 1}]
 
     def url(self) -> str:
-        return f"https://shop.example/orders/{self.pk}"
+        return f"https://shop.example/{self.cart}/orders/{self.pk}"
 
 
-def receive_event(request: HttpRequest, column: str) -> HttpResponse:
-    """Finds the order by `session_id`, as the guide advises, or by `cart`, which all attempts share."""
-    event = stripe_client.construct_event(request.body, request.headers["Stripe-Signature"], "whsec_example")
-    session = event.data.object
-    value = session["id"] if column == "session_id" else session["client_reference_id"]
-    status = "cancelled" if event.type == "checkout.session.expired" else "paid"
-    Order.objects.filter(status="pending", **{column: value}).update(status=status)
+class Checkout(models.Model):
+    session_id = models.TextField(primary_key=True)
+    order = models.ForeignKey(Order, models.PROTECT)
+    items = models.JSONField()
+
+    class Meta:
+        app_label = "shop"
+        db_table = "checkouts"
+
+
+def save_order(request: HttpRequest) -> Order:
+    """Updates the cart's unpaid order. `X-Item` stands in for a cart on the server, which no fingerprint covers."""
+    item = {"item": request.headers["X-Item"]}
+    return Order.objects.update_or_create(item, cart=request.POST["cart"], status="pending")[0]
+
+
+def queue(job: str, checkout: Checkout) -> None:
+    with connection.cursor() as cursor:
+        values = [checkout.order.cart, f"{job} {checkout.items[0]['price']}"]
+        cursor.execute("INSERT INTO entries (tag, name) VALUES (%s, %s)", values)
+
+
+def load(sample: str, name: str) -> Any:
+    names = {**globals(), "queue_delivery": partial(queue, "deliver"), "queue_refund": partial(queue, "refund")}
+    names |= {"login_required": login_required, "idempotent": idempotent, "JsonResponse": JsonResponse}
+    names["oncekey"] = oncekey
+    exec(sample, names)
+    return names[name]
+
+
+VIEW, WEBHOOK = samples(DOCS / "python/modes.md", "Hosted checkouts")
+VIEW_WITH_DERIVED_KEY = VIEW.replace("str(uuid4())", "oncekey.current_operation().derive_key('session')")
+handle_event = load(WEBHOOK, "handle_event")
+
+
+def receive_event(request: HttpRequest) -> HttpResponse:
+    handle_event(stripe_client.construct_event(request.body, request.headers["Stripe-Signature"], "whsec_example"))
     return HttpResponse(status=204)
 
 
-def load_view(sample: str) -> Any:
-    names: dict[str, Any] = {"login_required": login_required, "idempotent": idempotent, "JsonResponse": JsonResponse}
-    names |= {"__name__": __name__, "oncekey": oncekey, "stripe_client": stripe_client}
-    names["save_order"] = lambda request: Order.objects.create(cart=request.POST["cart"])
-    exec(sample, names)
-    return names["start_checkout"]
-
-
-(SAMPLE,) = samples(DOCS / "python/modes.md", "Hosted checkouts")
 urlpatterns = [
     path("pid", lambda request: HttpResponse(str(os.getpid()))),
-    path("checkout", load_view(SAMPLE)),
-    path("derived-key", load_view(SAMPLE.replace("str(uuid4())", "oncekey.current_operation().derive_key('session')"))),
-    path("webhooks/<column>", receive_event),
+    path("checkout", load(VIEW, "start_checkout")),
+    path("derived-key", load(VIEW_WITH_DERIVED_KEY, "start_checkout")),
+    path("webhooks/stripe", receive_event),
 ]
 
 with connection.schema_editor() as editor:
     editor.create_model(Order)
+    editor.create_model(Checkout)
 connection.close()

@@ -2,16 +2,18 @@
 
 import os
 from collections.abc import Iterator
-from typing import Annotated
+from typing import Annotated, Any
 from uuid import uuid4
 
 import stripe
-from fastapi import Depends, FastAPI, Form, Request
-from sqlalchemy import NullPool, create_engine, update
-from sqlmodel import Field, Session, SQLModel
+from fastapi import Depends, FastAPI, Form, Header, Request
+from fastapi.concurrency import run_in_threadpool
+from sqlalchemy import Connection, NullPool, create_engine, text
+from sqlmodel import Field, Session, SQLModel, select
 
 import oncekey
 from oncekey.fastapi import Idempotency
+from tests.support.docs import DOCS, samples
 
 engine = create_engine(os.environ["DATABASE_URL"].replace("postgresql", "postgresql+psycopg", 1), poolclass=NullPool)
 stripe_client = stripe.StripeClient("sk_test_example", base_addresses={"api": os.environ["PROVIDER_URL"]})
@@ -21,8 +23,14 @@ class Order(SQLModel, table=True):
     __tablename__ = "orders"
     id: int | None = Field(default=None, primary_key=True)
     cart: str
-    session_id: str = ""
     status: str = "pending"
+
+
+class Checkout(SQLModel, table=True):
+    __tablename__ = "checkouts"
+    session_id: str = Field(primary_key=True)
+    order_id: int = Field(foreign_key="orders.id")
+    item: str
 
 
 def get_db() -> Iterator[Session]:
@@ -38,25 +46,41 @@ idempotency.init_app(app)
 
 
 @app.post("/{variant}", status_code=201, dependencies=[Depends(idempotency.transactional(get_db))])
-def start_checkout(variant: str, cart: Annotated[str, Form()], db: Annotated[Session, Depends(get_db)]) -> object:
-    order = Order(cart=cart)
+def start_checkout(
+    variant: str,
+    cart: Annotated[str, Form()],
+    x_item: Annotated[str, Header()],
+    db: Annotated[Session, Depends(get_db)],
+) -> object:
+    order = db.exec(select(Order).filter_by(cart=cart, status="pending")).first() or Order(cart=cart)
     db.add(order)
     db.flush()
     key = oncekey.current_operation().derive_key("session") if variant == "derived-key" else str(uuid4())
-    items, url = [{"price": cart, "quantity": 1}], f"https://shop.example/orders/{order.id}"
+    items, url = [{"price": x_item, "quantity": 1}], f"https://shop.example/{cart}/orders/{order.id}"
     session = stripe_client.v1.checkout.sessions.create(
         {"mode": "payment", "line_items": items, "success_url": url}, {"idempotency_key": key}
     )
-    order.session_id = session.id
+    db.add(Checkout(session_id=session.id, order_id=order.id, item=x_item))
     db.flush()
     return {"url": session.url}
 
 
-@app.post("/webhooks/{column}", status_code=204)
-async def receive_event(column: str, request: Request) -> None:
+def record_payment(db: Connection, session_id: str) -> None:
+    find = text("SELECT id, cart, item FROM checkouts JOIN orders ON id = order_id WHERE session_id = :id")
+    order = db.execute(find, {"id": session_id}).one()
+    pay = text("UPDATE orders SET status = 'paid' WHERE id = :id AND status = 'pending'")
+    job = "deliver" if db.execute(pay, {"id": order.id}).rowcount else "refund"
+    entry = {"tag": order.cart, "name": f"{job} {order.item}"}
+    db.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, :name)"), entry)
+
+
+# Use the guide's `handle_event`, with SQLAlchemy in place of Django's ORM.
+webhook: dict[str, Any] = {"oncekey": oncekey, "connection": engine}
+exec(samples(DOCS / "python/modes.md", "Hosted checkouts")[1], webhook)
+webhook["record_payment"] = record_payment
+
+
+@app.post("/webhooks/stripe", status_code=204)
+async def receive_event(request: Request) -> None:
     event = stripe_client.construct_event(await request.body(), request.headers["Stripe-Signature"], "whsec_example")
-    session = event.data.object
-    value = session["id"] if column == "session_id" else session["client_reference_id"]
-    status = "cancelled" if event.type == "checkout.session.expired" else "paid"
-    with engine.begin() as db:
-        db.execute(update(Order).filter_by(status="pending", **{column: value}).values(status=status))
+    await run_in_threadpool(webhook["handle_event"], event)

@@ -48,7 +48,7 @@ from oncekey.fastapi import Idempotency
 from oncekey.sqlalchemy import commit_or_flush
 class User: id: int
 class NewOrder: sku: str
-class Order: ...
+class Order: objects: Any
 class PayoutOut: ...
 class RefundOut: ...
 class TokenOut: ...
@@ -68,7 +68,7 @@ NAMES = {
     **dict.fromkeys(["bolt", "bolt_handler", "flask", "InvitationRow", "async_engine", "send_invitation"], "Any"),
     **dict.fromkeys(["bill", "mark_as_paid", "Base", "celery", "queue"], "Any"),
     **dict.fromkeys(["email_receipt", "take_receipt", "delete_receipt"], "Any"),
-    "stripe_client": "Any",
+    **dict.fromkeys(["Checkout", "queue_delivery", "queue_refund", "stripe_client"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 

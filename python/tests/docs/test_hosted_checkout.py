@@ -1,4 +1,4 @@
-"""Interrupts the guide's Django view for a hosted checkout at each stage, and the same route in FastAPI."""
+"""Runs the guide's hosted checkout in Django and in FastAPI, with crashes, several tabs and delayed payments."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -16,28 +16,38 @@ pytestmark = pytest.mark.ci
 
 COMPLETED = "checkout.session.completed"
 EXPIRED = "checkout.session.expired"
+DEBIT_SUCCEEDED = "checkout.session.async_payment_succeeded"
+DEBIT_FAILED = "checkout.session.async_payment_failed"
 
 
 def create_session(parameters: dict[str, str]) -> tuple[int, dict[str, Any]]:
     session_id = f"cs_{unique()}"
     session = {"id": session_id, "object": "checkout.session", "url": f"https://checkout.example/{session_id}"}
-    return 200, {**session, "client_reference_id": parameters["line_items[0][price]"]}
+    return 200, {**session, "success_url": parameters["success_url"], "item": parameters["line_items[0][price]"]}
 
 
 @dataclass
 class Checkout:
-    """One customer's checkout. Its key is also the name of its cart."""
+    """One customer's checkout."""
 
     server: Server
     provider: Provider
     path: str = "/checkout"
-    webhook: str = "/webhooks/session_id"
+    cart: str = field(default_factory=unique)
+    item: str = "pen"
     key: str = field(default_factory=unique)
 
     def post(self) -> httpx.Response:
         # Let PostgreSQL roll back an interrupted attempt. FastAPI returns 503 to a retry that had to wait for that.
         wait_until("the rollback", lambda: not self.server.database.open_transactions())
-        return self.server.client.post(self.path, data={"cart": self.key}, headers={"Idempotency-Key": self.key})
+        headers = {"Idempotency-Key": self.key, "X-Item": self.item}
+        return self.server.client.post(self.path, data={"cart": self.cart}, headers=headers)
+
+    def open_session(self, item: str = "pen") -> Any:
+        """Shows the "Pay" button with `item` in the cart, presses it, and returns the new session."""
+        self.item, self.key = item, unique()
+        url = self.post().json()["url"]
+        return next(session for session in self.sessions() if session["url"] == url)
 
     def crash(self, *, is_before: bool = False) -> None:
         """Kills the worker before or after the provider has created the session."""
@@ -47,17 +57,21 @@ class Checkout:
             kill(worker_id(self.server))
             assert isinstance(request.exception(), httpx.TransportError)
 
-    def deliver(self, event_type: str, session: dict[str, Any]) -> None:
-        body, headers = self.provider.module["signed_event"](event_type, session)
-        self.server.client.post(self.webhook, content=body, headers=headers).raise_for_status()
+    def deliver(self, event_type: str, session: dict[str, Any], payment_status: str) -> None:
+        body, headers = self.provider.module["signed_event"](event_type, {**session, "payment_status": payment_status})
+        self.server.client.post("/webhooks/stripe", content=body, headers=headers).raise_for_status()
 
     def sessions(self) -> list[Any]:
         """Returns the sessions that the provider has created for this cart, oldest first."""
         sessions = [session for _, _, session in self.provider.module["results"].values()]
-        return [session for session in sessions if session["client_reference_id"] == self.key]
+        return [session for session in sessions if self.cart in session["success_url"]]
 
-    def orders(self) -> list[Any]:
-        return self.server.database.execute("SELECT session_id, status FROM orders WHERE cart = %s", self.key)
+    def orders(self) -> list[str]:
+        """Returns the status of each order for this cart."""
+        return [row[0] for row in self.server.database.execute("SELECT status FROM orders WHERE cart = %s", self.cart)]
+
+    def jobs(self) -> list[str]:
+        return self.server.database.entries(self.cart)
 
     def assert_retry_is_paid_once(self, unused_sessions: int) -> None:
         """Retries twice, lets the unused sessions expire, and pays at the URL that the customer got."""
@@ -67,9 +81,9 @@ class Checkout:
         assert (response.status_code, response.json(), len(unused)) == (201, {"url": session["url"]}, unused_sessions)
         assert (replay.content, is_replay(replay)) == (response.content, True)
         for each in unused:
-            self.deliver(EXPIRED, each)
-        self.deliver(COMPLETED, session)
-        assert self.orders() == [(session["id"], "paid")]
+            self.deliver(EXPIRED, each, "unpaid")
+        self.deliver(COMPLETED, session, "paid")
+        assert (self.orders(), self.jobs()) == (["paid"], ["deliver pen"])
 
 
 @pytest.fixture(scope="module", params=["django", "fastapi"])
@@ -126,11 +140,43 @@ def test_control_with_a_derived_key_cannot_recover(checkout: Checkout) -> None:
     assert checkout.orders() == []
 
 
-def test_control_that_finds_the_order_by_its_cart_cancels_an_order_that_is_then_paid(checkout: Checkout) -> None:
-    checkout.webhook = "/webhooks/cart"
-    checkout.crash()
-    assert checkout.post().status_code == 201
-    unused, session = checkout.sessions()
-    checkout.deliver(EXPIRED, unused)
-    checkout.deliver(COMPLETED, session)
-    assert checkout.orders() == [(session["id"], "cancelled")]
+def test_payment_in_the_first_of_two_tabs_delivers_what_it_paid_for(checkout: Checkout) -> None:
+    first, second = checkout.open_session("pen"), checkout.open_session("television")
+    checkout.deliver(EXPIRED, second, "unpaid")
+    checkout.deliver(COMPLETED, first, "paid")
+    assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen"])
+
+
+def test_second_payment_of_an_order_is_refunded_once(checkout: Checkout) -> None:
+    sessions = [checkout.open_session(), checkout.open_session()]
+    for delivery in [in_background(checkout.deliver, COMPLETED, session, "paid") for session in sessions * 3]:
+        delivery.result()
+    assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen", "refund pen"])
+
+
+@pytest.mark.parametrize(("has_new_key", "items"), [(True, ["pen", "book"]), (False, ["pen"])])
+def test_changed_cart_gets_its_own_session_only_with_a_new_key(
+    checkout: Checkout, has_new_key: bool, items: list[str]
+) -> None:
+    checkout.open_session("pen")
+    checkout.item = "book"
+    if has_new_key:
+        checkout.key = unique()
+    double_click = [in_background(checkout.post) for _ in range(2)]
+    assert {click.result().json()["url"] for click in double_click} == {checkout.sessions()[-1]["url"]}
+    assert [session["item"] for session in checkout.sessions()] == items
+
+
+@pytest.mark.parametrize(
+    ("event", "payment_status", "jobs"), [(DEBIT_SUCCEEDED, "paid", ["deliver pen"]), (DEBIT_FAILED, "unpaid", [])]
+)
+def test_bank_debit_is_delivered_only_once_it_has_succeeded(
+    checkout: Checkout, event: str, payment_status: str, jobs: list[str]
+) -> None:
+    session = checkout.open_session()
+    checkout.deliver(COMPLETED, session, "unpaid")
+    assert (checkout.orders(), checkout.jobs()) == (["pending"], [])
+    for _ in range(2):
+        checkout.deliver(event, session, payment_status)
+        checkout.deliver(COMPLETED, session, "unpaid")
+    assert checkout.jobs() == jobs
