@@ -82,7 +82,7 @@ from django.db import DatabaseError, connection, connections, transaction
 from django.db.backends.signals import connection_created
 from django.http import HttpResponseRedirect, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
-from django.test import Client, TestCase, TransactionTestCase, modify_settings, override_settings
+from django.test import Client, RequestFactory, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.test.runner import DiscoverRunner
 from django.test.utils import CaptureQueriesContext
 from django.urls import path
@@ -440,6 +440,13 @@ class Requests(SignedIn):
                 self.post("/", key=key)
         with override_settings(ROOT_URLCONF=urls()):
             self.check_retry("/", "a", 200, ["order"])
+
+    def test_inner_view_that_gets_a_new_request_names_that_cause(self) -> None:
+        inner = idempotent(mode="transactional")(lambda _: JsonResponse({"order": insert("order")}))
+        outer = idempotent(mode="transactional")(lambda _: inner(RequestFactory().post("/item")))
+        refusal = self.assertRaisesMessage(oncekey.ConfigurationError, "another view built a new request")
+        with override_settings(ROOT_URLCONF=(path("", outer),)), self.assertLogs("django.request"), refusal:
+            self.post("/")
 
     def check_calls(self, failures: list[bool], expected: list[str], *, is_atomic_request: bool = False) -> None:
         """Code around a transactional view calls it once for each item, and logs its exceptions."""
