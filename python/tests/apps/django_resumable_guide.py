@@ -191,6 +191,12 @@ class Rules(TestCase):
         self.assertEqual(results, [(500, 201, 201, -8999), (500, 400, 201, 0)])
         self.assertEqual([wrong.provider.executed, right.provider.executed], [[8999, 9000], [9000]])
 
+    def test_negative_amount_is_not_credited(self) -> None:
+        wrong, right = WalletCheckout(DEBIT.replace("0 <= cents", "cents")), WalletCheckout()
+        for each in (wrong, right):
+            each.fill_cart(-9000)
+        self.assertEqual([(each.post("down"), each.balance()) for each in (wrong, right)], [(500, 18000), (400, 9000)])
+
     def test_debit_without_the_lock_spends_a_balance_twice(self) -> None:
         def debit_and_disconnect(checkout: Checkout) -> None:
             with closing(connection), transaction.atomic():

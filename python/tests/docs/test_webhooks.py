@@ -157,6 +157,22 @@ def test_old_check_restores_a_refund_from_before_the_deployment(customer: Credit
     assert customer.balance() == 70
 
 
+@pytest.mark.parametrize(("restore_prefix", "balance"), [("restore/", 100), ("", 0)])
+def test_old_check_needs_a_separate_key_for_restoring(customer: Credits, restore_prefix: str, balance: int) -> None:
+    def add_unless_processed(db: Connection, key: str, amount: int) -> int:
+        if db.execute(text("INSERT INTO taken VALUES (:key) ON CONFLICT DO NOTHING"), {"key": key}).rowcount:
+            customer.add(db, amount)
+        return abs(amount)
+
+    customer.names["grant_credits"] = lambda db, key: add_unless_processed(db, key, 100)
+    customer.names["revoke_credits"] = lambda db, key: add_unless_processed(db, key, -100)
+    customer.names["restore_credits"] = lambda db, key, revoked: add_unless_processed(db, restore_prefix + key, revoked)
+    customer.deliver("payment_intent.succeeded", "pi_1")
+    customer.deliver("refund.created", "re_1")
+    customer.deliver("refund.failed", "re_1", "failed")
+    assert customer.balance() == balance
+
+
 @pytest.mark.parametrize(("keeps_check", "balance"), [(True, 200), (False, 400)])
 def test_old_check_covers_earlier_events_and_a_rolling_deployment(
     customer: Credits, keeps_check: bool, balance: int
