@@ -150,7 +150,9 @@ async fn key_can_come_from_a_form_or_a_json_field() {
     assert_eq!(echo(&form, FORM, "key=a&item=jam&csrf=2").await, "409 key-reused");
     assert_eq!(echo(&form, FORM, "item=tea").await, "400 key-missing");
 
-    let json = once.key_from(["json:/id"]);
+    // A list from a configuration file is not an array of literals.
+    let sources: Vec<String> = vec!["json:/id".to_owned()];
+    let json = once.key_from(&sources);
     assert_eq!(echo(&json, "application/json", r#"{"id": 7, "at": 1}"#).await, "200");
     assert_eq!(echo(&json, "application/json", r#"{"at":1,"id":7}"#).await, "200 replay");
     assert_eq!(echo(&json, "application/json", r#"{"id": null}"#).await, "400 key-missing");
@@ -159,7 +161,7 @@ async fn key_can_come_from_a_form_or_a_json_field() {
         assert_eq!(echo(&optional, "application/json", r#"{"id": null}"#).await, "200");
     }
     // A retry is compared with the settings of its first request.
-    let changed = json.fingerprint_ignore(["/at"]);
+    let changed = json.fingerprint_ignore("/at,/nonce".split(','));
     assert_eq!(echo(&changed, "application/json", r#"{"id": 7, "at": 1}"#).await, "200 replay");
     assert_eq!(echo(&changed, "application/json", r#"{"id": 7, "at": 2}"#).await, "409 key-reused");
 }
