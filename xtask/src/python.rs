@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::test::Tier;
 use crate::workspace::{cargo, root, run};
 use crate::{Result, tools};
 
@@ -86,13 +85,8 @@ pub(crate) fn lint() -> Result {
     run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))
 }
 
-/// Runs the tier's part of the package's tests, and writes their [`report`].
-pub(crate) fn test(tier: Tier) -> Result {
-    let selection: &[&str] = match tier {
-        Tier::Quick => &["-m", "not (ci or addons or wagtail)"],
-        Tier::Ci => &["-m", "ci and not (addons or wagtail)"],
-        Tier::Full => &[],
-    };
+/// Runs the package's tests that pytest's arguments `selection` select, and writes their [`report`].
+pub(crate) fn test(selection: &[&str]) -> Result {
     run(pytest(&tools::install_python_apps()?.join("bin"))?.args(selection).arg("--junitxml").arg(report()))
 }
 
