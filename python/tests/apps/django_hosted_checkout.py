@@ -1,4 +1,4 @@
-"""Serves the guide's view and webhook for a hosted checkout, and a variant that derives the provider's key."""
+"""Serves the guide's model, view and webhook for a hosted checkout, and a variant that derives the provider's key."""
 
 import os
 from collections.abc import Callable
@@ -64,23 +64,13 @@ class Order(models.Model):
         return f"https://shop.example/{self.cart}/orders/{self.pk}"
 
 
-class Checkout(models.Model):
-    session_id = models.TextField(primary_key=True)
-    order = models.ForeignKey(Order, models.PROTECT)
-    items = models.JSONField()
-
-    class Meta:
-        app_label = "shop"
-        db_table = "checkouts"
-
-
 def save_order(request: HttpRequest) -> Order:
     """Updates the cart's unpaid order. `X-Item` stands in for a cart on the server, which no fingerprint covers."""
     item = {"item": request.headers["X-Item"]}
     return Order.objects.update_or_create(item, cart=request.POST["cart"], status="pending")[0]
 
 
-def queue(job: str, checkout: Checkout) -> None:
+def queue(job: str, checkout: Any) -> None:
     with connection.cursor() as cursor:
         values = [checkout.order.cart, f"{job} {checkout.items[0]['price']}"]
         cursor.execute("INSERT INTO entries (tag, name) VALUES (%s, %s)", values)
@@ -94,7 +84,8 @@ def load(sample: str, name: str) -> Any:
     return names[name]
 
 
-VIEW, WEBHOOK = samples(DOCS / "python/modes.md", "Hosted checkouts")
+MODEL, VIEW, WEBHOOK = samples(DOCS / "python/modes.md", "Hosted checkouts")
+Checkout = load(MODEL + "    class Meta: app_label = 'shop'", "Checkout")
 VIEW_WITH_DERIVED_KEY = VIEW.replace("str(uuid4())", "oncekey.current_operation().derive_key('session')")
 handle_event = load(WEBHOOK, "handle_event")
 

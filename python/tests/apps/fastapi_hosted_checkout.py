@@ -31,6 +31,7 @@ class Checkout(SQLModel, table=True):
     session_id: str = Field(primary_key=True)
     order_id: int = Field(foreign_key="orders.id")
     item: str
+    is_paid: bool = False
 
 
 def get_db() -> Iterator[Session]:
@@ -69,14 +70,17 @@ def record_payment(db: Connection, session_id: str) -> None:
     find = text("SELECT id, cart, item FROM checkouts JOIN orders ON id = order_id WHERE session_id = :id")
     order = db.execute(find, {"id": session_id}).one()
     pay = text("UPDATE orders SET status = 'paid' WHERE id = :id AND status = 'pending'")
-    job = "deliver" if db.execute(pay, {"id": order.id}).rowcount else "refund"
+    find_paid = text("SELECT true FROM checkouts WHERE order_id = :id AND is_paid")
+    is_first = db.execute(pay, {"id": order.id}).rowcount and not db.scalar(find_paid, {"id": order.id})
+    db.execute(text("UPDATE checkouts SET is_paid = true WHERE session_id = :id"), {"id": session_id})
+    job = "deliver" if is_first else "refund"
     entry = {"tag": order.cart, "name": f"{job} {order.item}"}
     db.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, :name)"), entry)
 
 
 # Use the guide's `handle_event`, with SQLAlchemy in place of Django's ORM.
 webhook: dict[str, Any] = {"oncekey": oncekey, "connection": engine}
-exec(samples(DOCS / "python/modes.md", "Hosted checkouts")[1], webhook)
+exec(samples(DOCS / "python/modes.md", "Hosted checkouts")[-1], webhook)
 webhook["record_payment"] = record_payment
 
 

@@ -35,6 +35,7 @@ from datetime import timedelta
 from typing import Annotated, Any
 from django.contrib.auth.decorators import login_required
 from django.db import connection, connections, transaction
+from django.db.models import Model
 from django.http import JsonResponse
 from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, HTTPException
 from fastapi.responses import JSONResponse
@@ -48,7 +49,7 @@ from oncekey.fastapi import Idempotency
 from oncekey.sqlalchemy import commit_or_flush
 class User: id: int
 class NewOrder: sku: str
-class Order: objects: Any
+class Order(Model): objects: Any
 class PayoutOut: ...
 class RefundOut: ...
 class TokenOut: ...
@@ -95,9 +96,8 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     found = [sample for sample in found if sample not in samples(JOBS, "PgQueuer for asyncpg")]
     control = "oncekey.once(engine, lambda db, cents: cents, scope='a', key='b')"
     for number, sample in enumerate([control, *found]):
-        names = [
-            f"{name}: {kind}\n" for name, kind in NAMES.items() if not re.search(rf"(def|import) {name}\b", sample)
-        ]
+        defined = re.findall(r"(?:class|def|import) (\w+)", sample)
+        names = [f"{name}: {kind}\n" for name, kind in NAMES.items() if name not in defined]
         (tmp_path / f"sample_{number}.py").write_text(f"{CONTEXT}{''.join(names)}{sample}")
     mypy = [sys.executable, "-m", "mypy", "--cache-dir", ROOT / "target/python/mypy", tmp_path]
     report = subprocess.run(mypy, cwd=PACKAGE, capture_output=True, text=True).stdout

@@ -154,6 +154,14 @@ def test_second_payment_of_an_order_is_refunded_once(checkout: Checkout) -> None
     assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen", "refund pen"])
 
 
+def test_second_payment_is_refunded_even_after_a_lost_update_of_the_order(checkout: Checkout) -> None:
+    first, second = checkout.open_session(), checkout.open_session()
+    checkout.deliver(COMPLETED, first, "paid")
+    checkout.server.database.execute("UPDATE orders SET status = 'pending' WHERE cart = %s", checkout.cart)
+    checkout.deliver(COMPLETED, second, "paid")
+    assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen", "refund pen"])
+
+
 @pytest.mark.parametrize(("has_new_key", "items"), [(True, ["pen", "book"]), (False, ["pen"])])
 def test_changed_cart_gets_its_own_session_only_with_a_new_key(
     checkout: Checkout, has_new_key: bool, items: list[str]
