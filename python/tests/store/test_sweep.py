@@ -95,15 +95,29 @@ def test_lag_rises_while_sweeps_fail(database: Database, kind: str) -> None:
         wait_until("the end of the lag", lambda: server.metric("oncekey_sweep_lag_seconds") == 0)
 
 
-@pytest.mark.ci
-@pytest.mark.parametrize("server_kind", ["asyncpg", "gunicorn"])
-def test_slow_sweep_reports_its_lag_and_continues_without_a_pause(database: Database, server_kind: str) -> None:
+def add_slow_backlog(database: Database) -> None:
+    """Adds records that expired an hour ago, and makes each statement that deletes records take three seconds."""
     add_records(database, 2000)
     database.execute(
         "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NULL; END';"
         "CREATE TRIGGER wait AFTER DELETE ON oncekey.idempotency_keys EXECUTE FUNCTION wait();"
         "UPDATE oncekey.idempotency_keys SET expires_at = now() - interval '1 hour'"
     )
+
+
+@pytest.mark.ci
+def test_lag_rises_while_batches_time_out(database: Database, kind: str) -> None:
+    add_slow_backlog(database)
+    with Server.start(database, kind, sweep_interval=1, store_timeout=2) as server:
+        server.start_background_work()
+        wait_until("the lag", lambda: server.metric("oncekey_sweep_lag_seconds") >= 3600)
+        assert server.metric("oncekey_store_up") == 0
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("server_kind", ["asyncpg", "gunicorn"])
+def test_slow_sweep_reports_its_lag_and_continues_without_a_pause(database: Database, server_kind: str) -> None:
+    add_slow_backlog(database)
     with Server.start(database, server_kind, sweep_interval=3600, store_timeout=60) as server:
         server.start_background_work()
         wait_until("the lag", lambda: server.metric("oncekey_sweep_lag_seconds") >= 3600)
