@@ -91,6 +91,12 @@ async fn gateway_limit_keeps_uvicorn_from_shedding_claimed_requests() {
 }
 
 #[tokio::test]
+async fn retry_status_frees_the_keys_that_uvicorn_sheds() {
+    let gateway = Protection::Gateway("[defaults]\nretry_status = [425, 429, 503, 521, 523]");
+    assert_eq!(statuses_of_blocked_keys(gateway, UVICORN_LIMIT).await, [0; 0]);
+}
+
+#[tokio::test]
 async fn control_shedding_behind_the_gateway_leaves_unknown_outcomes() {
     assert_some_blocked_with(504, &statuses_of_blocked_keys(Protection::Gateway(""), UVICORN_LIMIT).await);
 }
