@@ -31,7 +31,7 @@ class Checkout(SQLModel, table=True):
     session_id: str = Field(primary_key=True)
     order_id: int = Field(foreign_key="orders.id")
     item: str
-    is_paid: bool = False
+    is_delivered: bool = False
 
 
 def get_db() -> Iterator[Session]:
@@ -70,10 +70,11 @@ def record_payment(db: Connection, session_id: str) -> None:
     find = text("SELECT id, cart, item FROM checkouts JOIN orders ON id = order_id WHERE session_id = :id")
     order = db.execute(find, {"id": session_id}).one()
     pay = text("UPDATE orders SET status = 'paid' WHERE id = :id AND status = 'pending'")
-    find_paid = text("SELECT true FROM checkouts WHERE order_id = :id AND is_paid")
-    is_first = db.execute(pay, {"id": order.id}).rowcount and not db.scalar(find_paid, {"id": order.id})
-    db.execute(text("UPDATE checkouts SET is_paid = true WHERE session_id = :id"), {"id": session_id})
-    job = "deliver" if is_first else "refund"
+    find_delivery = text("SELECT true FROM checkouts WHERE order_id = :id AND is_delivered")
+    job = "refund"
+    if db.execute(pay, {"id": order.id}).rowcount and not db.scalar(find_delivery, {"id": order.id}):
+        db.execute(text("UPDATE checkouts SET is_delivered = true WHERE session_id = :id"), {"id": session_id})
+        job = "deliver"
     entry = {"tag": order.cart, "name": f"{job} {order.item}"}
     db.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, :name)"), entry)
 

@@ -162,6 +162,13 @@ def test_second_payment_is_refunded_even_after_a_lost_update_of_the_order(checko
     assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen", "refund pen"])
 
 
+def test_cancelled_order_is_refunded_and_can_be_paid_after_it_is_reopened(checkout: Checkout) -> None:
+    for status, session in [("cancelled", checkout.open_session()), ("pending", checkout.open_session())]:
+        checkout.server.database.execute("UPDATE orders SET status = %s WHERE cart = %s", status, checkout.cart)
+        checkout.deliver(COMPLETED, session, "paid")
+    assert (checkout.orders(), checkout.jobs()) == (["paid"], ["refund pen", "deliver pen"])
+
+
 @pytest.mark.parametrize(("has_new_key", "items"), [(True, ["pen", "book"]), (False, ["pen"])])
 def test_changed_cart_gets_its_own_session_only_with_a_new_key(
     checkout: Checkout, has_new_key: bool, items: list[str]
