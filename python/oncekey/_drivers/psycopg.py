@@ -104,7 +104,9 @@ class PsycopgConnection(Connection):
         return psycopg.Cursor(self.native, row_factory=tuple_row)
 
     async def close(self) -> None:
-        await resolve(self.native.close())
+        # End the session itself. With the pool option `close_returns`, `close()` would give the connection back to the
+        # application while it is still in autocommit mode.
+        self.native.pgconn.finish()
 
     def explain(self, error: BaseException) -> None:
         if isinstance(error, psycopg.ProgrammingError) and "forbidden within a Transaction" in str(error):
