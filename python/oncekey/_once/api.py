@@ -66,7 +66,7 @@ class OnceOptions(TypedDict, total=False):
     max_waiters_per_key: int
     """The maximum number of calls that may wait for one key, per process. The default is 64."""
     max_waiters_total: int
-    """The maximum number of waiting duplicates across all keys, per process. The default is 256."""
+    """The maximum number of waiting duplicates per process, of which one scope may use half. The default is 256."""
     sweep_interval: timedelta | None
     """How often a call also deletes expired records after it finishes. The default is 30 seconds. None means never.
 

@@ -184,8 +184,7 @@ def test_fastapi_guide_queues_one_task_after_the_commit(heading: str) -> None:
 def test_asyncpg_sample_commits_its_row_together_with_the_response() -> None:
     database = Database.create()
     database.execute("CREATE TABLE orders (id serial, sku text)")
-    names: dict[str, Any] = {"Annotated": Annotated, "Depends": Depends, "FastAPI": FastAPI, "NewOrder": Row}
-    names |= {"DATABASE_URL": database.url(), "current_account_id": lambda: 7}
+    names: dict[str, Any] = {"NewOrder": Row, "DATABASE_URL": database.url(), "current_account_id": lambda: 7}
     exec(samples(DOCS / "python/fastapi-database.md", "Without SQLAlchemy")[0], names)
     with TestClient(names["app"]) as client:
         assert post_twice(client, "/orders") == REPLAYED

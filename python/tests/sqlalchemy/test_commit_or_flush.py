@@ -8,8 +8,8 @@ import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import Future
-from contextlib import suppress
-from contextvars import ContextVar
+from contextlib import nullcontext, suppress
+from contextvars import ContextVar, copy_context
 from functools import partial
 from typing import Annotated, Any
 from unittest import mock
@@ -31,7 +31,7 @@ import oncekey
 from oncekey import TransactionError
 from oncekey._coroutines import resolve
 from oncekey.sqlalchemy import acommit_or_flush, commit_or_flush
-from tests.support.harness import TIMEOUT, Database, is_replay, problem
+from tests.support.harness import TIMEOUT, Database, in_background, is_replay, problem
 from tests.support.relay import relaying
 from tests.support.sessions import KEY, Order, Shop, Wallet, Work
 from tests.support.transactional_route import count_warnings
@@ -129,7 +129,7 @@ def test_scoped_session_works_inside_and_outside(shop: Shop) -> None:
         if proxy := async_session(db):
             await_only(acommit_or_flush(async_scoped_session(lambda: proxy, asyncio.current_task), then=then))
         else:
-            commit_or_flush(scoped_session(lambda: db), then=then)
+            commit_or_flush(scoped_session(lambda: db, scopefunc=lambda: "request"), then=then)
         events.append("returned")
 
     events: list[object] = []
@@ -137,6 +137,51 @@ def test_scoped_session_works_inside_and_outside(shop: Shop) -> None:
     shop.post()
     shop.run_job(work)
     assert events == ["returned", [1], [1, 2], "returned"]
+
+
+@only_sync
+@pytest.mark.parametrize("headers", [KEY, {}])
+@pytest.mark.parametrize("is_caught", [False, True])
+@pytest.mark.parametrize("holds_routes_session", [False, True])
+def test_handler_may_not_use_a_thread_local_registry(
+    shop: Shop, headers: dict[str, str], is_caught: bool, holds_routes_session: bool
+) -> None:
+    def work(db: Session) -> None:
+        registry = scoped_session(lambda: db) if holds_routes_session else scoped_session(shop.sessions)
+        registry.add(Order())
+        with suppress(TransactionError) if is_caught else nullcontext():
+            commit_or_flush(registry)
+
+    shop.serve(work)
+    with pytest.raises(TransactionError, match="thread-local `scoped_session`"):
+        shop.post(headers)
+    assert (shop.orders(), shop.database.record("key")) == ([], None)
+
+
+@only_sync
+def test_thread_local_registry_works_outside_the_handler(shop: Shop) -> None:
+    def save(_: object = None) -> None:
+        registry.add(Order())
+        commit_or_flush(registry)
+
+    def work(db: Session) -> None:
+        commit_or_flush(db, then=save)
+        in_background(copy_context().run, save).result()
+
+    def fail(db: Session) -> None:
+        raise LookupError
+
+    registry = scoped_session(shop.sessions)
+    shop.serve(work, shop.transactional, shop.background_task(save))
+    shop.app.post("/failing", dependencies=[shop.transactional])(shop.adapt(fail))
+    shop.app.post("/unprotected")(shop.adapt(save))
+    with shop.client:  # Keep the event loop, so that the requests share its threads.
+        shop.post().raise_for_status()
+        with pytest.raises(LookupError):
+            shop.client.post("/failing")
+        shop.client.post("/unprotected").raise_for_status()
+    oncekey.once(registry(), save, scope="alice", key="job")
+    assert shop.orders() == [1, 2, 3, 4, 5]
 
 
 # Inside
