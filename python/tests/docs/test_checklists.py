@@ -4,7 +4,7 @@ import asyncio
 import re
 import threading
 from collections.abc import Iterator
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from contextvars import ContextVar
 from functools import partial
 from pathlib import Path
@@ -16,8 +16,9 @@ import httpx
 import pytest
 from fastapi import BackgroundTasks, Depends, Request, Response
 from fastapi.responses import JSONResponse
+from fastapi.testclient import TestClient
 from sqlalchemy import Engine, NullPool, create_engine, event, text
-from sqlalchemy.exc import IntegrityError, InvalidRequestError, OperationalError
+from sqlalchemy.exc import IntegrityError, InvalidRequestError, OperationalError, SQLAlchemyError
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
@@ -561,6 +562,25 @@ def test_second_transaction_keeps_its_tenant_only_with_a_listener(
         shop.serve(save_order, tenant, shop.transactional, shop.background_task(save_order))
     shop.post().raise_for_status()
     assert (database.count("own.orders"), database.count("public.orders")) == rows
+
+
+@pytest.mark.parametrize(("limit", "status", "orders"), [("statement_timeout", 200, [1]), ("wait_for", 500, [])])
+def test_optional_query_is_limited_by_the_server_and_not_by_cancelling_it(
+    database: Database, limit: str, status: int, orders: list[int]
+) -> None:
+    shop = Shop(database, is_async=True)
+
+    @shop.app.post("/", dependencies=[shop.transactional])
+    async def create_order(db: shop.Db) -> None:
+        await db.execute(text("INSERT INTO orders DEFAULT VALUES"))
+        with suppress(TimeoutError, SQLAlchemyError):
+            async with db.begin_nested():
+                if limit == "statement_timeout":
+                    await db.execute(text("SET LOCAL statement_timeout = '100ms'"))
+                await asyncio.wait_for(db.execute(text("SELECT pg_sleep(30)")), 0.1 if limit == "wait_for" else None)
+
+    response = TestClient(shop.app, raise_server_exceptions=False).post("/", headers=KEY)
+    assert (response.status_code, shop.orders()) == (status, orders)
 
 
 DJANGO_ROUTERS = """
