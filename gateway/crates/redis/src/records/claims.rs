@@ -42,20 +42,11 @@ pub(crate) async fn claim(
             Ok((now, snapshot)) => Reading::parse(id, now, snapshot)?,
             // A server that is full or refuses writes fails the whole batch, but it can still serve existing records.
             Err(error) if error.is_refusal() || error.code() == Some("OOM") => {
-                match Box::pin(records::read(client, id)).await {
-                    // Leave an unreplicated claim to the caller's retry. Rewriting each one here would flood the
-                    // queue for WAIT, and delay the cleanup of abandoned claims.
-                    Ok(reading) if matches!(error, Error::NotReplicated { .. }) && is_written(&reading, claim) => {
-                        return Err(error.into());
-                    }
-                    Ok(reading) if reading.found.is_some() => reading,
-                    // Let a new claim wait for a failover by itself. In a batch, it would hold up replays.
-                    _ if !is_alone && error.is_refusal() && error.code().is_some() => {
-                        is_alone = true;
-                        continue;
-                    }
-                    _ => return Err(error.into()),
-                }
+                let Some(reading) = Box::pin(read_after_refusal(client, claim, error, is_alone)).await? else {
+                    is_alone = true;
+                    continue;
+                };
+                reading
             }
             Err(error) => return Err(error.into()),
         };
@@ -65,6 +56,28 @@ pub(crate) async fn claim(
         }
     }
     Err(Error::Contended.into())
+}
+
+/// Reads the existing record after the server has refused a claim with `error`.
+///
+/// Returns `None` if the claim should be sent again outside a batch, which `was_alone` says has already happened.
+/// Returns `error` if there is nothing else to try.
+async fn read_after_refusal(
+    client: &RedisClient,
+    claim: &ClaimRequest,
+    error: Error,
+    was_alone: bool,
+) -> Result<Option<Reading>, Error> {
+    let reading = records::read(client, claim.identity.id()).await.ok();
+    if let Some(reading) = reading.filter(|reading| reading.found.is_some()) {
+        // Leave an unreplicated claim to the caller's retry. Rewriting each one here would flood the queue for WAIT,
+        // and delay the cleanup of abandoned claims.
+        let is_unreplicated = matches!(error, Error::NotReplicated { .. }) && is_written(&reading, claim);
+        return if is_unreplicated { Err(error) } else { Ok(Some(reading)) };
+    }
+    // Let a new claim wait for a failover by itself. In a batch, it would hold up replays.
+    let may_wait_alone = !was_alone && error.is_refusal() && error.code().is_some();
+    if may_wait_alone { Ok(None) } else { Err(error) }
 }
 
 /// Returns whether the record that was read holds this claim.
