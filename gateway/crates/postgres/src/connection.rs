@@ -21,7 +21,7 @@ pub(crate) mod tls;
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use oncekey_core::Namespace;
@@ -66,6 +66,15 @@ struct OpenConnection {
     silent_since: Arc<parking_lot::Mutex<Option<Instant>>>,
     /// `None` behind a pooler and in sessions for slow statements.
     prepared: Option<Arc<StatementCache>>,
+    /// Counts the server's warnings (see [`Session::commit`]).
+    warnings: Arc<AtomicU64>,
+}
+
+/// The result of a statement that has committed.
+pub(crate) struct Commit {
+    pub(crate) rows: Vec<Row>,
+    /// Whether the commit has waited for the synchronous standbys, if it wrote anything and the server has any.
+    pub(crate) is_confirmed: bool,
 }
 
 /// One connection, which is opened on first use and replaced after a failure.
@@ -75,9 +84,6 @@ pub(crate) struct Session {
     timeout: Option<Duration>,
     /// Whether the session runs only short statements, for which it forces index plans.
     short_queries: bool,
-    /// Set when the server sends a warning, which is the only sign that a successful commit did not
-    /// wait for its standby (see `records/writer.rs`). Cleared by `take_warning`.
-    warned: Arc<AtomicBool>,
     /// The generation of the session's latest connection. If the server's differs, a statement has timed out since.
     last_generation: AtomicU64,
 }
@@ -166,14 +172,15 @@ impl Server {
         tls: Option<MakeRustlsConnect>,
         session: &Session,
     ) -> Result<OpenConnection, PgError> {
-        let Session { short_queries, warned, last_generation, .. } = session;
+        let Session { short_queries, last_generation, .. } = session;
+        let warnings = Arc::<AtomicU64>::default();
         let client = if let Some(tls) = tls {
             let (client, connection) = host.connect(tls).await?;
-            self.tasks.spawn(drive(connection, warned.clone()));
+            self.tasks.spawn(drive(connection, warnings.clone()));
             client
         } else {
             let (client, connection) = host.connect(NoTls).await?;
-            self.tasks.spawn(drive(connection, warned.clone()));
+            self.tasks.spawn(drive(connection, warnings.clone()));
             client
         };
         let generation = *self.generation.borrow();
@@ -189,7 +196,7 @@ impl Server {
             return Err(PgError::Stalled(cause));
         }
         last_generation.store(generation, Ordering::Relaxed);
-        Ok(OpenConnection { client: Arc::new(client), generation, silent_since: Arc::default(), prepared })
+        Ok(OpenConnection { client: Arc::new(client), generation, silent_since: Arc::default(), prepared, warnings })
     }
 
     /// Returns what statements are waiting for, if the server is stalled.
@@ -231,7 +238,7 @@ impl OpenConnection {
 }
 
 /// Polls a connection until its client is dropped or it fails.
-async fn drive<S, T>(mut connection: Connection<S, T>, warned: Arc<AtomicBool>)
+async fn drive<S, T>(mut connection: Connection<S, T>, warnings: Arc<AtomicU64>)
 where
     S: AsyncRead + AsyncWrite + Unpin,
     T: AsyncRead + AsyncWrite + Unpin,
@@ -240,7 +247,7 @@ where
         match message {
             Ok(AsyncMessage::Notice(notice)) if notice.parsed_severity() == Some(Severity::Warning) => {
                 tracing::warn!(code = notice.code().code(), "PostgreSQL warning: {}", notice.message());
-                warned.store(true, Ordering::Release);
+                warnings.fetch_add(1, Ordering::Release);
             }
             Ok(_) => {}
             Err(error) => {
@@ -259,7 +266,6 @@ impl Session {
             connection: Mutex::default(),
             timeout: Some(server.options.timeout),
             short_queries: true,
-            warned: Arc::default(),
             last_generation: AtomicU64::default(),
         }
     }
@@ -277,11 +283,6 @@ impl Session {
 
     pub(crate) fn server(&self) -> &Arc<Server> {
         &self.server
-    }
-
-    /// Connects if necessary. On failure, no statement was sent.
-    pub(crate) async fn connect(&self) -> Result<(), PgError> {
-        self.connection().await.map(drop)
     }
 
     async fn connection(&self) -> Result<OpenConnection, PgError> {
@@ -329,10 +330,16 @@ impl Session {
         self.with_timeout(&connection, connection.query(&self.server, sql, params)).await
     }
 
-    /// Like `query`, but prepares the statement if possible. The parameter types must not vary.
-    pub(crate) async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+    /// Like `query`, but prepares the statement if possible, and tells whether the commit is confirmed. The parameter
+    /// types must not vary.
+    ///
+    /// If the wait for a standby is cancelled, PostgreSQL reports success with a warning. Our statements have no other
+    /// reason to warn.
+    pub(crate) async fn commit(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Commit, PgError> {
         let connection = self.connection().await?;
-        self.with_timeout(&connection, connection.query_cached(&self.server, sql, params)).await
+        let warnings = connection.warnings.load(Ordering::Acquire);
+        let rows = self.with_timeout(&connection, connection.query_cached(&self.server, sql, params)).await?;
+        Ok(Commit { rows, is_confirmed: connection.warnings.load(Ordering::Acquire) == warnings })
     }
 
     async fn with_timeout<T>(
@@ -386,7 +393,7 @@ impl Session {
     pub(crate) async fn read_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         let connection = self.connection().await?;
         match self.with_timeout(&connection, connection.query_cached(&self.server, sql, params)).await {
-            Err(failure) if connection.is_broken_by(&failure) => self.query_cached(sql, params).await,
+            Err(failure) if connection.is_broken_by(&failure) => Ok(self.commit(sql, params).await?.rows),
             result => result,
         }
     }
@@ -396,10 +403,5 @@ impl Session {
         let connection = self.connection().await?;
         let sql = self.server.qualify(sql);
         self.with_timeout(&connection, async { Ok(connection.client.batch_execute(&sql).await?) }).await
-    }
-
-    /// Returns whether the server has sent a warning since the last call.
-    pub(crate) fn take_warning(&self) -> bool {
-        self.warned.swap(false, Ordering::AcqRel)
     }
 }

@@ -158,7 +158,7 @@ impl PgError {
     }
 
     /// Whether a new connection may succeed where this one failed, because it may reach another primary or use another
-    /// login. `NotReplicated` counts, because it also stands for a refusal of the write that confirms replication.
+    /// login. `NotReplicated` counts, because the missing standby may have been promoted.
     pub(crate) fn is_refusal(&self) -> bool {
         matches!(self.rejection_code(), Some(&SqlState::READ_ONLY_SQL_TRANSACTION | &SqlState::INSUFFICIENT_PRIVILEGE))
             || matches!(self, Self::NotReplicated)

@@ -16,59 +16,76 @@ use std::time::Duration;
 
 use oncekey_core::OperationId;
 use oncekey_store::{OwnerId, RecordSnapshot, State, Timestamp};
+use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::connection::Session;
 use crate::error::PgError;
 use crate::row::{self, RECORD_COLUMNS};
 use crate::sql::{APPLICATION, FEW_ROWS_HINT, IS_RUNNING, NOW, Statement};
-use crate::types::{PgId, PgTimestamp, micros};
+use crate::types::{Param, PgId, PgTimestamp, micros};
 
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
 pub(crate) const MAX_BATCH: usize = 32;
 
-/// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
+/// Records with their responses, in the order of their IDs in the call. A corrupt record does not fail the others.
+type Found = Vec<Result<Option<RecordSnapshot>, PgError>>;
+
+static SELECT_WITH_RESPONSES: Statement = Statement::new(|| {
+    format!(
+        "SELECT {RECORD_COLUMNS}, k.response_head, k.response_body,
+             current_setting('synchronous_standby_names') <> '' AS has_sync_standbys
+         FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
+         WHERE k.id = ANY ($2)"
+    )
+});
+
+/// Reads records and their responses.
 ///
 /// A response that an application has committed is returned only once the synchronous standbys have it.
 /// Otherwise a failover could undo the application's writes after a client has seen their success.
-pub(crate) async fn get_with_responses(
-    session: &Session,
-    ids: &[OperationId],
-) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
-    static SELECT: Statement = Statement::new(|| {
-        format!(
-            "SELECT {RECORD_COLUMNS}, k.response_head, k.response_body,
-                 current_setting('synchronous_standby_names') <> '' AS has_sync_standbys
-             FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
-             WHERE k.id = ANY ($2)"
-        )
-    });
+pub(crate) async fn get_with_responses(session: &Session, ids: &[OperationId]) -> Result<Found, PgError> {
     let now = session.server().clock_override();
-    let rows =
-        session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
-    let mut rows_by_id = HashMap::new();
-    for row in &rows {
-        rows_by_id.insert(row::first_id(row)?, row);
-    }
-    let found: Vec<_> =
-        ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect();
+    let params: &[Param<'_>] = &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)];
+    let rows = session.read_cached(&SELECT_WITH_RESPONSES, params).await?;
+    let found = decode_in_order(ids, &rows)?;
     let mut records = found.iter().flatten().flatten().map(|found| &found.record);
     if records.any(|record| record.transactional && record.state == State::Completed)
         && rows[0].try_get("has_sync_standbys")?
     {
-        confirm_replication(session).await?;
+        return get_confirmed(session, ids).await;
     }
     Ok(found)
 }
 
-/// Commits a change that has no effect: an expired lease for an owner that does not exist. Once that has
-/// reached the synchronous standbys, so have all earlier commits.
-pub(crate) async fn confirm_replication(session: &Session) -> Result<(), PgError> {
-    const NO_OP_WRITE: &str = "\
-        INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
-        ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
-    let result = session.query(NO_OP_WRITE, &[]).await;
-    if session.take_warning() || result.is_err() { Err(PgError::NotReplicated) } else { Ok(()) }
+/// Reads records and their responses, and waits until the synchronous standbys have everything that it has read.
+///
+/// The statement also commits a change that has no effect: an expired lease for an owner that does not exist. Once that
+/// has reached the standbys, so have all earlier commits. A second statement could run on a new primary, where its
+/// commit would prove nothing about the records of the old one.
+pub(crate) async fn get_confirmed(session: &Session, ids: &[OperationId]) -> Result<Found, PgError> {
+    static WRITE_AND_SELECT: Statement = Statement::new(|| {
+        format!(
+            "WITH written AS (
+                 INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
+                 ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until
+             )
+             {select}",
+            select = *SELECT_WITH_RESPONSES
+        )
+    });
+    let now = session.server().clock_override();
+    let params: &[Param<'_>] = &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)];
+    let commit = session.commit(&WRITE_AND_SELECT, params).await?;
+    if commit.is_confirmed { decode_in_order(ids, &commit.rows) } else { Err(PgError::NotReplicated) }
+}
+
+fn decode_in_order(ids: &[OperationId], rows: &[Row]) -> Result<Found, PgError> {
+    let mut rows_by_id = HashMap::new();
+    for row in rows {
+        rows_by_id.insert(row::first_id(row)?, row);
+    }
+    Ok(ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
 }
 
 /// Reads records without their responses, omitting those that are missing or in another namespace.

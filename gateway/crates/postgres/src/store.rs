@@ -4,6 +4,10 @@
 //! uses `oncekey_store::change` to learn why. A record is *held* while an application's open
 //! transaction locks its row through `oncekey.complete`. The store does not wait for such a lock (see
 //! `is_not_held`).
+//!
+//! An ordinary read never proves that a write has succeeded. The write may be missing from the synchronous standbys,
+//! and the read may come from a former primary. So if a read finds the caller's own write, the store *confirms* it,
+//! with one statement that both reads the record and waits for the standbys (protocol rule E2).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -90,7 +94,18 @@ impl PostgresStore {
     }
 
     async fn write(&self, change: Change) -> Result<Option<ChangeResult>, StoreError> {
-        self.recovery.after(self.changes.run(change).await).await
+        self.recovery.reconnect_if_refused(self.changes.run(change).await).await
+    }
+
+    /// Reads a record that may hold the caller's write, and waits until the synchronous standbys have it.
+    async fn confirm(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
+        match self.write(Change::Confirm(id)).await {
+            Ok(Some(ChangeResult::Exists(found))) => Ok(Some(*found)),
+            Ok(_) => Ok(None),
+            // Even if the confirmation was never sent, the caller's write may have been applied.
+            Err(StoreError::NotApplied(cause)) => Err(StoreError::MayHaveBeenApplied(cause)),
+            Err(error) => Err(error),
+        }
     }
 
     /// Picks a session for a short statement, round-robin.
@@ -116,12 +131,16 @@ impl Store for PostgresStore {
         let claim = Arc::new(claim);
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {
-            let existing = match self.write(Change::Claim(claim.clone())).await? {
+            let (mut existing, is_unconfirmed) = match self.write(Change::Claim(claim.clone())).await? {
                 Some(ChangeResult::Written { attempt, now, .. }) => return Ok(ClaimResult::Granted { attempt, now }),
-                Some(ChangeResult::Exists(found)) => Some(*found),
-                None => self.get(id).await?,
+                Some(ChangeResult::Unconfirmed) => (None, true),
+                Some(ChangeResult::Exists(found)) => (Some(*found), false),
+                None => (self.get(id).await?, false),
             };
-            // The conflicting record was deleted meanwhile, so try again.
+            if is_unconfirmed || existing.as_ref().is_some_and(|found| found.record.token == claim.token) {
+                existing = self.confirm(id).await?;
+            }
+            // The conflicting record was deleted meanwhile, or a failover has lost the claim, so try again.
             let Some(found) = existing else { continue };
             if found.record.identity != claim.identity {
                 return Err(PgError::Corrupt { id, reason: "two operations have the same record ID" }.not_applied());
@@ -142,13 +161,22 @@ impl Store for PostgresStore {
     }
 
     async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        let apply_to = |found: &RecordSnapshot| {
+            change::on_outcome(&found.record, token, outcome.event, outcome.status(), found.now)
+        };
         for _ in 0..MAX_ATTEMPTS {
             let change = Change::Finish(Finish { id, token, outcome: outcome.clone() });
-            if let Some(ChangeResult::Written { now, expires, .. }) = self.write(change).await? {
-                return Ok(WriteResult::Written { expires, now });
+            let mut existing = match self.write(change).await? {
+                Some(ChangeResult::Written { now, expires, .. }) => return Ok(WriteResult::Written { expires, now }),
+                Some(ChangeResult::Unconfirmed) => None,
+                _ => self.get(id).await?,
+            };
+            // Confirm a missing record too, because that is what this outcome leaves if it releases the key.
+            if existing.as_ref().is_none_or(|found| matches!(apply_to(found), OutcomeChange::AlreadyWritten(_))) {
+                existing = self.confirm(id).await?;
             }
-            let Some(found) = self.get(id).await? else { return Ok(WriteResult::Fenced(None)) };
-            match change::on_outcome(&found.record, token, outcome.event, outcome.status(), found.now) {
+            let Some(found) = existing else { return Ok(WriteResult::Fenced(None)) };
+            match apply_to(&found) {
                 OutcomeChange::AlreadyWritten(expires) => return Ok(WriteResult::Written { expires, now: found.now }),
                 OutcomeChange::Fenced => return Ok(WriteResult::Fenced(Some(Box::new(found)))),
                 // The outcome is valid, but the write skips a row that an application has locked.
@@ -162,12 +190,14 @@ impl Store for PostgresStore {
 
     async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let reader = &self.readers[self.next.fetch_add(1, Ordering::Relaxed) % self.readers.len()];
-        let found = self.recovery.after(reader.get(id).await.map_err(PgError::not_applied)).await?;
+        let found = self.recovery.reconnect_if_refused(reader.get(id).await.map_err(PgError::not_applied)).await?;
         Ok(found.filter(|found| found.belongs_to(&self.info.namespace)))
     }
 
     async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.recovery.after(records::get_many(self.lookup_session(), ids).await.map_err(PgError::not_applied)).await
+        self.recovery
+            .reconnect_if_refused(records::get_many(self.lookup_session(), ids).await.map_err(PgError::not_applied))
+            .await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -176,12 +206,14 @@ impl Store for PostgresStore {
             if error.rejection_code().is_some() { error.into_open_error() } else { error.into_write_error() }
         };
         let renewed = records::heartbeat(self.lookup_session(), owner, lease).await;
-        let (now, marker) = self.recovery.after(renewed.map_err(classify)).await?;
+        let (now, marker) = self.recovery.reconnect_if_refused(renewed.map_err(classify)).await?;
         check_in_service(marker.as_deref().filter(|_| !lease.is_zero())).map(|()| now)
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
-        self.recovery.after(sweep::sweep(&self.scans, now, limit).await.map_err(PgError::into_write_error)).await
+        self.recovery
+            .reconnect_if_refused(sweep::sweep(&self.scans, now, limit).await.map_err(PgError::into_write_error))
+            .await
     }
 
     async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
@@ -195,11 +227,15 @@ impl Store for PostgresStore {
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         let before = Cursor::upper_bound(cursor.as_ref())?;
-        self.recovery.after(listing::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied)).await
+        self.recovery
+            .reconnect_if_refused(listing::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied))
+            .await
     }
 
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
-        self.recovery.after(update::apply(&self.scans, &updates).await.map_err(PgError::into_write_error)).await
+        self.recovery
+            .reconnect_if_refused(update::apply(&self.scans, &updates).await.map_err(PgError::into_write_error))
+            .await
     }
 
     async fn audit_log(
@@ -210,12 +246,14 @@ impl Store for PostgresStore {
     ) -> Result<AuditPage, StoreError> {
         let before = Cursor::upper_bound(cursor.as_ref())?;
         self.recovery
-            .after(audit_log::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied))
+            .reconnect_if_refused(
+                audit_log::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied),
+            )
             .await
     }
 
     async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
-        self.recovery.after(stats::read(&self.scans, counting).await.map_err(PgError::not_applied)).await
+        self.recovery.reconnect_if_refused(stats::read(&self.scans, counting).await.map_err(PgError::not_applied)).await
     }
 
     fn transfer(&self) -> Result<&dyn Transfer, StoreError> {

@@ -31,7 +31,7 @@ impl Recovery {
     }
 
     /// Returns a call's `result` unchanged. If the call was refused, first tries to replace the connections.
-    pub(crate) async fn after<T>(&self, result: Result<T, StoreError>) -> Result<T, StoreError> {
+    pub(crate) async fn reconnect_if_refused<T>(&self, result: Result<T, StoreError>) -> Result<T, StoreError> {
         let cause = result.as_ref().err().and_then(|error| error.source()?.downcast_ref());
         // Boxed to keep the future small in the common case of a success.
         if cause.is_some_and(PgError::is_refusal)

@@ -2,6 +2,9 @@
 //!
 //! Concurrent writes share one statement and one commit, because the statement overhead and WAL
 //! flush cost as much as writing a dozen records.
+//!
+//! The connection can move to another server between two statements. So each result describes only the
+//! statement that produced it, and no statement vouches for another.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,10 +14,10 @@ use oncekey_core::OperationId;
 use oncekey_store::{ClaimRequest, Event, RecordSnapshot, Timestamp};
 use tokio_postgres::types::Type;
 
-use crate::connection::Session;
+use crate::connection::{Commit, Session};
 use crate::error::PgError;
 pub(crate) use crate::records::outcomes::Finish;
-use crate::records::{self, claims, outcomes};
+use crate::records::{self, Found, claims, outcomes};
 use crate::row;
 use crate::sql::Statement;
 use crate::types::{Params, PgTimestamp};
@@ -23,6 +26,8 @@ use crate::types::{Params, PgTimestamp};
 pub(crate) enum Change {
     Claim(Arc<ClaimRequest>),
     Finish(Finish),
+    /// Reads the record, and waits until the synchronous standbys have it.
+    Confirm(OperationId),
 }
 
 impl Change {
@@ -30,20 +35,21 @@ impl Change {
         match self {
             Self::Claim(claim) => claim.identity.id(),
             Self::Finish(finish) => finish.id,
+            Self::Confirm(id) => *id,
         }
     }
 
     /// Returns the size of the response's body in bytes.
     pub(super) fn size(&self) -> usize {
         match self {
-            Self::Claim(_) => 0,
+            Self::Claim(_) | Self::Confirm(_) => 0,
             Self::Finish(finish) => finish.outcome.size(),
         }
     }
 
-    /// Outcomes take priority because a finished response is waiting for them.
+    /// Outcomes and their confirmations take priority because a finished response is waiting for them.
     pub(super) fn is_urgent(&self) -> bool {
-        matches!(self, Self::Finish(_))
+        matches!(self, Self::Finish(_) | Self::Confirm(_))
     }
 }
 
@@ -51,7 +57,9 @@ impl Change {
 pub(crate) enum ChangeResult {
     /// The change was written at `now`. Every statement returns these values after the record's ID.
     Written { attempt: u32, now: Timestamp, expires: Timestamp },
-    /// The claim was not attempted, because this record exists.
+    /// The change has committed, but the wait for the synchronous standbys was cancelled, so a failover could lose it.
+    Unconfirmed,
+    /// The record that a confirmation has read, or because of which a claim was not attempted.
     Exists(Box<RecordSnapshot>),
 }
 
@@ -104,12 +112,16 @@ pub(super) async fn write(
     duplicates: &mut DuplicateRate,
     results: &mut Results,
 ) -> Result<(), PgError> {
-    let (mut claims, mut outcomes) = (Vec::<&ClaimRequest>::new(), Vec::<&Finish>::new());
+    let (mut claims, mut outcomes, mut unconfirmed) = (Vec::<&ClaimRequest>::new(), Vec::<&Finish>::new(), Vec::new());
     for change in batch {
         match change {
             Change::Claim(claim) => claims.push(claim),
             Change::Finish(finish) => outcomes.push(finish),
+            Change::Confirm(id) => unconfirmed.push(*id),
         }
+    }
+    for ids in unconfirmed.chunks(records::MAX_BATCH) {
+        add_existing(ids, records::get_confirmed(session, ids).await?, results);
     }
     let new_params = || {
         let mut params = Params::default();
@@ -129,9 +141,7 @@ pub(super) async fn write(
     if duplicates.0 >= DuplicateRate::HIGH {
         let ids: Vec<_> = first_claims.iter().map(|claim| claim.identity.id()).collect();
         for ids in ids.chunks(records::MAX_BATCH) {
-            for (id, found) in ids.iter().zip(records::get_with_responses(session, ids).await?) {
-                results.extend(found.transpose().map(|found| (*id, found.map(Box::new).map(ChangeResult::Exists))));
-            }
+            add_existing(ids, records::get_with_responses(session, ids).await?, results);
         }
     }
 
@@ -168,11 +178,20 @@ pub(super) async fn write(
     Ok(())
 }
 
+fn add_existing(ids: &[OperationId], found: Found, results: &mut Results) {
+    for (id, found) in ids.iter().zip(found) {
+        results.extend(found.transpose().map(|found| (*id, found.map(Box::new).map(ChangeResult::Exists))));
+    }
+}
+
 async fn run(session: &Session, sql: &'static str, params: &Params<'_>, results: &mut Results) -> Result<(), PgError> {
-    for row in session.query_cached(sql, &params.to_vec()).await? {
+    let Commit { rows, is_confirmed } = session.commit(sql, &params.to_vec()).await?;
+    for row in rows {
         let (PgTimestamp(now), PgTimestamp(expires)) = (row.try_get(2)?, row.try_get(3)?);
         let attempt = row.try_get::<_, i32>(1)?.unsigned_abs();
-        results.insert(row::first_id(&row)?, Ok(ChangeResult::Written { attempt, now, expires }));
+        let result =
+            if is_confirmed { ChangeResult::Written { attempt, now, expires } } else { ChangeResult::Unconfirmed };
+        results.insert(row::first_id(&row)?, Ok(result));
     }
     Ok(())
 }

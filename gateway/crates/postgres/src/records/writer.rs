@@ -6,15 +6,10 @@
 //! overflow to a second connection.
 //!
 //! This module handles queueing, batching and errors. `changes` writes a batch.
-//!
-//! A commit is *unconfirmed* if it may exist on the primary but not on the synchronous standbys. A
-//! retry would find it and report success, although a failover could still lose it. Later writes
-//! therefore fail until replication is confirmed.
 
 use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use foldhash::{HashMapExt as _, HashSet, HashSetExt as _};
@@ -25,7 +20,6 @@ use tokio::time::timeout;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::records;
 use crate::records::changes::{self, Change, ChangeResult, DuplicateRate, Results};
 
 /// Limits on the operations and body bytes in a batch, which bound its latency.
@@ -65,9 +59,8 @@ impl Writer {
         let (urgent, urgent_rx) = mpsc::channel(capacity);
         let (overflow, overflow_rx) = mpsc::channel(capacity);
         let queues = Queues { normal: normal_rx, urgent: urgent_rx, overflow };
-        let unconfirmed = Arc::default();
-        server.tasks().spawn(WriterTask::new(first, &unconfirmed).run(queues));
-        server.tasks().spawn(WriterTask::new(second, &unconfirmed).run_overflow(overflow_rx));
+        server.tasks().spawn(WriterTask::new(first).run(queues));
+        server.tasks().spawn(WriterTask::new(second).run_overflow(overflow_rx));
         Self { normal, urgent }
     }
 
@@ -146,18 +139,12 @@ impl Queues {
 /// A task that writes batches on its own connection.
 struct WriterTask {
     session: Arc<Session>,
-    /// Counts commits that may not have reached a standby. Both tasks share it, because a write
-    /// that failed on one may be retried on the other.
-    unconfirmed: Arc<AtomicU64>,
-    /// The value of `unconfirmed` when replication was last confirmed.
-    confirmed: u64,
     duplicates: DuplicateRate,
 }
 
 impl WriterTask {
-    fn new(session: Arc<Session>, unconfirmed: &Arc<AtomicU64>) -> Self {
-        let unconfirmed = Arc::clone(unconfirmed);
-        Self { session, unconfirmed, confirmed: 0, duplicates: DuplicateRate::default() }
+    fn new(session: Arc<Session>) -> Self {
+        Self { session, duplicates: DuplicateRate::default() }
     }
 
     async fn run(mut self, mut queues: Queues) {
@@ -213,45 +200,14 @@ impl WriterTask {
 
     async fn write(&mut self, batch: &[&Change], lock_timeout: Duration, results: &mut Results) -> Result<(), PgError> {
         for _ in 1..MAX_ATTEMPTS {
-            match self.write_once(batch, lock_timeout, results).await {
+            match changes::write(batch, &self.session, lock_timeout, &mut self.duplicates, results).await {
                 // Earlier statements of the batch may have committed. Repeating them is safe because
                 // they carry the same tokens, by which the store recognizes its own writes.
                 Err(failure) if failure.is_transient() => {}
                 result => return result,
             }
         }
-        self.write_once(batch, lock_timeout, results).await
-    }
-
-    async fn write_once(
-        &mut self,
-        batch: &[&Change],
-        lock_timeout: Duration,
-        results: &mut Results,
-    ) -> Result<(), PgError> {
-        self.session.connect().await?;
-        self.confirm_replication().await?;
-        let written = changes::write(batch, &self.session, lock_timeout, &mut self.duplicates, results).await;
-        let is_ambiguous = written.as_ref().is_err_and(|failure| failure.rejection_code().is_none());
-        // Two cases leave a commit unconfirmed. If the server did not answer, the write may have
-        // committed. If the wait for a standby was cancelled, PostgreSQL reports success with a
-        // warning, and these statements have no other reason to warn.
-        if self.session.take_warning() || is_ambiguous {
-            self.unconfirmed.fetch_add(1, Ordering::Release);
-        }
-        written?;
-        self.confirm_replication().await
-    }
-
-    /// Waits for the synchronous standbys if any commit is unconfirmed.
-    async fn confirm_replication(&mut self) -> Result<(), PgError> {
-        let unconfirmed = self.unconfirmed.load(Ordering::Acquire);
-        if unconfirmed == self.confirmed {
-            return Ok(());
-        }
-        records::confirm_replication(&self.session).await?;
-        self.confirmed = unconfirmed;
-        Ok(())
+        changes::write(batch, &self.session, lock_timeout, &mut self.duplicates, results).await
     }
 }
 

@@ -71,6 +71,17 @@ pub(crate) async fn run_blocking(server: &Arc<PostgresServer>, action: fn(&Postg
     spawn_blocking(move || action(&server)).await.expect("task should not panic").expect("server command succeeds");
 }
 
+/// Changes a setting of the server at `url`, and waits until it applies.
+pub(crate) async fn configure(url: &str, name: &str, value: &str) {
+    let db = SqlClient::connect_to(url).await;
+    db.execute(&format!("ALTER SYSTEM SET {name} = '{value}'")).await;
+    db.execute("SELECT pg_reload_conf()").await;
+    db.wait_for_count(&format!("SELECT count(*) WHERE current_setting('{name}') = '{value}'"), 1).await;
+    // Make the checkpointer reload, because commits wait for a standby only after that. Use a new connection, which
+    // the postmaster accepts once it has signalled every process. The old one could overtake the checkpointer's signal.
+    SqlClient::connect_to(url).await.execute("CHECKPOINT").await;
+}
+
 /// Builds the next attempt on an unexpired record that `previous` left in `state`.
 pub(crate) fn retry_of(previous: &ClaimRequest, state: State) -> ClaimRequest {
     let expected = ExpectedRecord { token: previous.token, state, expired: false };

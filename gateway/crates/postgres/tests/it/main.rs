@@ -4,6 +4,7 @@
 mod batching;
 mod disconnects;
 mod encryption;
+mod failover;
 mod faults;
 mod fixture;
 mod plans;

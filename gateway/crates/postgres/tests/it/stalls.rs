@@ -15,7 +15,7 @@ use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples};
 use oncekey_testkit::{FaultProxy, PostgresServer, Release, scratch_dir, wait_until};
 
-use crate::fixture::{SqlClient, StoreExt, migrated, options, run_blocking, start_server};
+use crate::fixture::{SqlClient, StoreExt, configure, migrated, options, run_blocking, start_server};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -64,16 +64,6 @@ async fn assert_recovers(store: &StoreHandle) {
     granted(&store.claim_until_definite(&claim_for("after")).await);
 }
 
-async fn configure(url: &str, name: &str, value: &str) {
-    let db = SqlClient::connect_to(url).await;
-    db.execute(&format!("ALTER SYSTEM SET {name} = '{value}'")).await;
-    db.execute("SELECT pg_reload_conf()").await;
-    db.wait_for_count(&format!("SELECT count(*) WHERE current_setting('{name}') = '{value}'"), 1).await;
-    // Make the checkpointer reload, because commits wait for a standby only after that. Use a new connection, which
-    // the postmaster accepts once it has signalled every process. The old one could overtake the checkpointer's signal.
-    SqlClient::connect_to(url).await.execute("CHECKPOINT").await;
-}
-
 /// Lowering `synchronous_commit` leaves the old commits waiting, but new ones succeed.
 #[tokio::test]
 async fn absent_standby_stalls_until_commits_need_none() {
@@ -84,7 +74,7 @@ async fn absent_standby_stalls_until_commits_need_none() {
         configure(&url, "synchronous_standby_names", "absent").await;
         assert_processes_stay_few(&store, &db).await;
         configure(&url, "synchronous_commit", "local").await;
-        // A waiting commit may hold the row with which the writer confirms replication, so test a heartbeat.
+        // A waiting commit may hold the row with which the store confirms replication, so test a heartbeat.
         wait_until("a heartbeat", async || store.heartbeat(samples::owner(), TIMEOUT).await.ok()).await;
         configure(&url, "synchronous_standby_names", "").await;
         assert_recovers(&store).await;
