@@ -9,6 +9,7 @@ mod faults;
 mod fixture;
 mod plans;
 mod prepared;
+mod receivers;
 mod schema;
 mod sql_completion;
 mod sql_interface;

@@ -3,6 +3,8 @@
 //! A "full" server is at `maxmemory`. `granted` asserts that a claim succeeded and returns its
 //! attempt number. `Direction::Up` is traffic from the store to Redis.
 
+use std::io::Write as _;
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -206,6 +208,23 @@ async fn unreplicated_claim_is_left_to_the_caller() {
     let result = store.claim(claim).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     assert_eq!(call_count(&server, "wait"), before + 1);
+}
+
+/// A busy server hides its settings only for a moment, which is no reason to report a lower level.
+#[tokio::test]
+async fn slow_script_does_not_lower_the_guarantee() {
+    let server = server("appendonly yes\nappendfsync always\nbusy-reply-threshold 10").await;
+    let store = open(options(&server.url())).await;
+    let before = store.guarantee().await.expect("guarantee").level;
+    let mut script = TcpStream::connect(server.address()).expect("connect");
+    script.write_all(b"EVAL 'while true do end' 0\r\n").expect("send script");
+    let is_busy = async || format!("{:?}", server.command(&["INFO"])).contains("BUSY").then_some(());
+    wait_until("the script", is_busy).await;
+    let during = store.guarantee().await;
+    server.command(&["SCRIPT", "KILL"]).expect("kill script");
+    assert!(matches!(during, Err(StoreError::NotApplied(_))), "{during:?}");
+    let after = wait_until("the settings", async || store.guarantee().await.ok()).await;
+    assert_eq!(after.level, before);
 }
 
 #[tokio::test]

@@ -17,6 +17,7 @@ async fn weak_durability_fails_required_guarantee() {
     for (settings, expected) in [
         ("appendonly no", "`appendonly` is no"),
         ("appendonly yes\nappendfsync everysec", "`appendfsync` is everysec"),
+        ("appendonly yes\nappendfsync always\nno-appendfsync-on-rewrite yes", "`no-appendfsync-on-rewrite` is yes"),
         ("appendonly yes\nappendfsync always\nmaxmemory-policy allkeys-lru", "`maxmemory-policy` is not noeviction"),
     ] {
         let server = start_redis(settings).await;
