@@ -43,8 +43,8 @@ def _depth(wrapper: BaseDatabaseWrapper) -> int:
 
 
 def pool_of(wrapper: BaseDatabaseWrapper) -> Any:
-    """Returns the database's psycopg pool, or None. Django has had pools since 5.1."""
-    return getattr(wrapper, "pool", None)
+    """Returns Django's psycopg pool (since 5.1), or None. Other backends can have a different kind of `pool`."""
+    return getattr(wrapper, "pool", None) if "pool" in wrapper.settings_dict["OPTIONS"] else None
 
 
 def returning_to_pool(wrapper: BaseDatabaseWrapper) -> AbstractContextManager[None]:

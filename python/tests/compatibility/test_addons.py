@@ -49,6 +49,32 @@ def start_uwsgi(database: Database, *arguments: str, **environment: str) -> Serv
     return Server(database, command, environment, ready_path="/health")
 
 
+POOLING_BACKENDS = {
+    "gthread": {"ENGINE": "dj_db_conn_pool.backends.postgresql", "POOL_OPTIONS": {"POOL_SIZE": 1, "MAX_OVERFLOW": 0}},
+    "gevent": {"ENGINE": "django_db_geventpool.backends.postgresql_psycopg3", "OPTIONS": {"MAX_CONNS": 1}},
+}
+
+
+@pytest.mark.parametrize("worker", POOLING_BACKENDS)
+def test_claim_does_not_wait_for_a_backends_pool(database: Database, worker: str) -> None:
+    """Under ATOMIC_REQUESTS, the request holds the pool's only connection while it claims its key."""
+    with start_site(database, f"--worker-class={worker}", DATABASE=json.dumps(POOLING_BACKENDS[worker])) as server:
+        for path in PROTECTED:
+            responses = [server.post(path, path, "") for _ in range(2)]
+            assert [(each.status_code, is_replay(each)) for each in responses] == [(200, False), (200, True)], path
+    assert balance(database) == 10 * len(PROTECTED)
+
+
+def test_waiter_does_not_take_a_backends_pool_for_djangos(database: Database) -> None:
+    script = """
+import django_host
+from oncekey.django._store import get_store
+django_host.connection.ensure_connection()
+assert not get_store(is_in_test_case=True).is_blocking_others()
+"""
+    run(script, database, DATABASE=json.dumps(POOLING_BACKENDS["gevent"]))
+
+
 def test_health_checks_start_nothing_under_uwsgi_with_an_agents_thread(database: Database) -> None:
     """The worker inherits the state of a thread that does not exist in it. Looking at its frames would crash."""
     with start_uwsgi(database, "--threads=4", AGENT="1") as server:
