@@ -159,6 +159,25 @@ def test_handler_may_not_use_a_thread_local_registry(
 
 
 @only_sync
+@pytest.mark.parametrize("flushes", [False, True])
+def test_refused_registry_keeps_no_writes_for_the_threads_next_request(shop: Shop, flushes: bool) -> None:
+    def work(_: Session) -> None:
+        sessions.append(registry())
+        registry.add(Order())
+        if flushes:
+            registry.flush()
+        commit_or_flush(registry)
+
+    sessions: list[Session] = []
+    registry = scoped_session(shop.sessions)
+    shop.serve(work)
+    with pytest.raises(TransactionError):
+        shop.post()
+    sessions[0].commit()
+    assert shop.orders() == []
+
+
+@only_sync
 def test_thread_local_registry_works_outside_the_handler(shop: Shop) -> None:
     def save(_: object = None) -> None:
         registry.add(Order())
