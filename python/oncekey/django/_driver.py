@@ -44,7 +44,7 @@ def _depth(wrapper: BaseDatabaseWrapper) -> int:
 
 def pool_of(wrapper: BaseDatabaseWrapper) -> Any:
     """Returns Django's psycopg pool (since 5.1), or None. Other backends can have a different kind of `pool`."""
-    return getattr(wrapper, "pool", None) if "pool" in wrapper.settings_dict["OPTIONS"] else None
+    return getattr(wrapper, "pool", None) if wrapper.settings_dict["OPTIONS"].get("pool") else None
 
 
 def returning_to_pool(wrapper: BaseDatabaseWrapper) -> AbstractContextManager[None]:

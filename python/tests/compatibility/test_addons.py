@@ -51,7 +51,10 @@ def start_uwsgi(database: Database, *arguments: str, **environment: str) -> Serv
 
 POOLING_BACKENDS = {
     "gthread": {"ENGINE": "dj_db_conn_pool.backends.postgresql", "POOL_OPTIONS": {"POOL_SIZE": 1, "MAX_OVERFLOW": 0}},
-    "gevent": {"ENGINE": "django_db_geventpool.backends.postgresql_psycopg3", "OPTIONS": {"MAX_CONNS": 1}},
+    "gevent": {
+        "ENGINE": "django_db_geventpool.backends.postgresql_psycopg3",
+        "OPTIONS": {"MAX_CONNS": 1, "pool": False},
+    },
 }
 
 
