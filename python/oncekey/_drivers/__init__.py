@@ -7,7 +7,8 @@ from importlib import import_module
 from importlib.util import find_spec
 from types import ModuleType
 
-from oncekey._drivers.base import Connection, Pool
+from oncekey._drivers.base import Connection
+from oncekey._drivers.pool import Pool
 from oncekey._errors import ConfigurationError
 
 # Maps the top-level package of a database object's class to the module that adapts it.

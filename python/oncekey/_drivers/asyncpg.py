@@ -6,14 +6,9 @@ from typing import Any
 
 import asyncpg
 
-from oncekey._drivers.base import (
-    Connection,
-    OwnPool,
-    Pool,
-    TransactionState,
-    ended_by_application,
-    number_placeholders,
-)
+from oncekey._drivers.advice import ended_by_application
+from oncekey._drivers.base import Connection, TransactionState, number_placeholders
+from oncekey._drivers.pool import OwnPool, Pool
 
 _RESET_SECONDS = 5
 _FIND_MARK = "SELECT WHERE current_setting('oncekey.watched', true) = 'on'"

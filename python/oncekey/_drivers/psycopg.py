@@ -10,15 +10,9 @@ from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from oncekey._coroutines import resolve
-from oncekey._drivers.base import (
-    COMMIT_ADVICE,
-    ROLLBACK_ADVICE,
-    Connection,
-    OwnPool,
-    Pool,
-    TransactionState,
-    ended_by_application,
-)
+from oncekey._drivers.advice import COMMIT_ADVICE, ROLLBACK_ADVICE, ended_by_application
+from oncekey._drivers.base import Connection, TransactionState
+from oncekey._drivers.pool import OwnPool, Pool
 
 
 def adapt(source: object) -> Connection | Pool | None:

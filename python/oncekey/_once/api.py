@@ -11,7 +11,8 @@ from uuid import uuid4
 from oncekey import _core
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers import adapt
-from oncekey._drivers.base import Connection, Pool, transaction
+from oncekey._drivers.base import Connection
+from oncekey._drivers.pool import Pool, transaction
 from oncekey._errors import ConfigurationError, TransactionError
 from oncekey._once import values
 from oncekey._once.call import TransactionalCall

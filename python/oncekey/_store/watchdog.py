@@ -9,7 +9,8 @@ from datetime import timedelta
 from typing import Any
 
 from oncekey._coroutines import T
-from oncekey._drivers.base import Connection, Pool
+from oncekey._drivers.base import Connection
+from oncekey._drivers.pool import Pool
 from oncekey._store.stall import StallCheck
 
 _MAX_DOUBLINGS = 5

@@ -11,7 +11,9 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils.connection import ConnectionProxy
 
 from oncekey._drivers import not_postgresql
-from oncekey._drivers.base import COMMIT_ADVICE, ROLLBACK_ADVICE, SAVEPOINT_ADVICE, Connection, Pool, TransactionState
+from oncekey._drivers.advice import COMMIT_ADVICE, ROLLBACK_ADVICE, SAVEPOINT_ADVICE
+from oncekey._drivers.base import Connection, TransactionState
+from oncekey._drivers.pool import Pool
 from oncekey._errors import ConfigurationError, sqlstate
 from oncekey._options import Settings
 from oncekey.django._settings import configuration

@@ -52,7 +52,7 @@ def test_connection_outlasts_a_quiet_time_but_not_a_minute(
     database: Database, source: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def set_clock_ahead(seconds: int) -> None:
-        monkeypatch.setattr("oncekey._drivers.base.time", Mock(wraps=time, time=lambda: time.time() + seconds))
+        monkeypatch.setattr("oncekey._drivers.pool.time", Mock(wraps=time, time=lambda: time.time() + seconds))
 
     # Look for no unknown outcomes, which would use the connection at any moment.
     monkeypatch.setattr(Store, "was_active", property(lambda _: False, lambda *_: None))

@@ -157,7 +157,7 @@ def test_request_succeeds_after_a_freeze_in_which_connections_were_forgotten(
         with TestClient(app) as client:
             assert client.post("/", headers={"Idempotency-Key": "before"}).status_code == 200
             relay.go_silent()
-            monkeypatch.setattr("oncekey._drivers.base.time", Mock(wraps=time, time=lambda: time.time() + 600))
+            monkeypatch.setattr("oncekey._drivers.pool.time", Mock(wraps=time, time=lambda: time.time() + 600))
             assert client.post("/", headers={"Idempotency-Key": "after"}).status_code == 200
     assert database.record("after") == "completed"
 

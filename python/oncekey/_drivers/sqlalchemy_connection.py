@@ -1,0 +1,160 @@
+"""SQLAlchemy's connections, and what its sessions have in common with them."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from typing import Any
+
+import sqlalchemy
+from sqlalchemy import QueuePool, event
+from sqlalchemy.exc import InvalidRequestError, PendingRollbackError
+
+from oncekey._coroutines import T, resolve
+from oncekey._drivers import not_postgresql
+from oncekey._drivers.advice import COMMIT_ADVICE, SAVEPOINT_ADVICE
+from oncekey._drivers.base import Connection, TransactionState, number_placeholders
+from oncekey._errors import TransactionError
+from oncekey._hidden import HiddenBytes, HiddenText
+
+_HIDDEN: dict[type, type] = {str: HiddenText, bytes: HiddenBytes}
+
+
+def _hide(parameters: Sequence[object]) -> tuple[object, ...]:
+    return tuple([_HIDDEN[type(value)](value) if type(value) in _HIDDEN else value for value in parameters])
+
+
+class SqlalchemyConnection(Connection):
+    """The base class for SQLAlchemy's sessions and connections.
+
+    It always calls the synchronous API. For an asynchronous session or connection, it does so through `run_sync`.
+    """
+
+    _has_claim = True
+
+    def __init__(self, native: Any) -> None:
+        super().__init__(native)
+        self.is_async = hasattr(native, "run_sync")
+
+    async def _call(self, function: Callable[[], T]) -> T:
+        if self.is_async:
+            result: T = await self.native.run_sync(lambda _: function())
+            return result
+        return function()
+
+    def _connection(self) -> sqlalchemy.Connection:
+        raise NotImplementedError
+
+    def in_transaction(self) -> bool:
+        return bool(self.native.in_transaction())
+
+    async def execute(self, statement: str) -> None:
+        options = {"no_parameters": True}
+        await self._call(lambda: self._postgresql().exec_driver_sql(statement, execution_options=options))
+
+    def fetch_row(self, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
+        def fetch() -> Sequence[Any]:
+            connection = self._postgresql()
+            is_numbered = connection.dialect.paramstyle == "numeric_dollar"
+            text = number_placeholders(statement) if is_numbered else statement
+            return connection.exec_driver_sql(text, _hide(parameters)).fetchall()[0]
+
+        return self._call(fetch)
+
+    async def watch_without_claim(self) -> None:
+        self._has_claim = False
+
+    def _postgresql(self) -> sqlalchemy.Connection:
+        connection = self._connection()
+        check_dialect(connection.dialect)
+        return connection
+
+    async def close(self) -> None:
+        await resolve(self.native.close())
+
+    def _is_checked_out_by_oncekey(self) -> bool:
+        raise NotImplementedError
+
+    async def keep_out_of_pool(self) -> None:
+        connection = await self._call(self._postgresql)
+        # Detach only from a `QueuePool`. The others keep no connection, or lend the same one to the application too.
+        if self._is_checked_out_by_oncekey() and isinstance(connection.engine.pool, QueuePool):
+            await self._call(connection.detach)
+
+    def explain(self, error: BaseException) -> None:
+        if isinstance(error, PendingRollbackError):
+            error.add_note(SAVEPOINT_ADVICE)  # SQLAlchemy's own message recommends a rollback.
+        elif isinstance(error, InvalidRequestError) and "already" in str(error) and "transaction" in str(error).lower():
+            error.add_note("oncekey has begun this transaction. Remove `begin()`, or use `begin_nested()`.")
+
+
+class CoreConnection(SqlalchemyConnection):
+    # The transaction that holds the claim: the connection's own, or a savepoint in it.
+    _transaction: sqlalchemy.Transaction | None = None
+
+    def __init__(self, native: Any, *, is_borrowed: bool = False) -> None:
+        super().__init__(native)
+        self._is_borrowed = is_borrowed
+
+    def _is_checked_out_by_oncekey(self) -> bool:
+        return self._is_borrowed
+
+    def _connection(self) -> sqlalchemy.Connection:
+        connection: sqlalchemy.Connection = self.native.sync_connection if self.is_async else self.native
+        return connection
+
+    async def begin(self, *, nested: bool = False) -> None:
+        connection = self._connection()
+        if nested and connection.in_transaction():
+            self._transaction = await self._call(connection.begin_nested)
+        else:
+            self._transaction = connection.get_transaction() or await self._call(connection.begin)
+        event.listen(connection, "commit", self._refuse_commit)
+
+    def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
+        self.usage_error = TransactionError(COMMIT_ADVICE)
+        # Invalidate the connection, so that PostgreSQL rolls back. After a failed commit, SQLAlchemy considers the
+        # transaction ended, and would not roll it back.
+        connection.invalidate()
+        raise self.usage_error
+
+    async def prepare_commit(self) -> TransactionState:
+        assert self._transaction is not None
+        if not self._has_claim:
+            await self._call(lambda: raise_if_aborted(self._connection()))
+        return TransactionState.INTACT if self._transaction.is_active else TransactionState.RESTARTED
+
+    async def commit(self) -> None:
+        assert self._transaction is not None
+        self._stop_watching()
+        await self._call(self._end_of(self._transaction).commit)
+        self._transaction = None
+
+    async def rollback(self) -> None:
+        transaction = self._transaction
+        self._transaction = None
+        if transaction is not None:
+            self._stop_watching()
+            with suppress(Exception):
+                await self._call(self._end_of(transaction).rollback)
+
+    def _end_of(self, transaction: sqlalchemy.Transaction) -> sqlalchemy.Transaction | sqlalchemy.Connection:
+        """Returns the object to commit or roll back: the savepoint if oncekey set one, and otherwise the connection.
+
+        `transaction` itself may be over, because the application may have rolled back and begun another.
+        """
+        return transaction if isinstance(transaction, sqlalchemy.NestedTransaction) else self._connection()
+
+    def _stop_watching(self) -> None:
+        if event.contains(self._connection(), "commit", self._refuse_commit):
+            event.remove(self._connection(), "commit", self._refuse_commit)
+
+
+def raise_if_aborted(*connections: sqlalchemy.Connection) -> None:
+    """Sends a statement that fails in an aborted transaction. SQLAlchemy itself remembers only a failed flush."""
+    for connection in connections:
+        if connection.dialect.name == "postgresql" and connection.in_transaction():
+            connection.exec_driver_sql("SELECT 1").close()
+
+
+def check_dialect(dialect: sqlalchemy.Dialect) -> None:
+    if dialect.name != "postgresql":
+        raise not_postgresql(f"the engine uses {dialect.name}")

@@ -1,0 +1,366 @@
+"""SQLAlchemy's sessions, and the listeners that see the application commit or roll one back."""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from threading import get_ident
+from typing import Any, NoReturn
+
+import sqlalchemy
+from sqlalchemy import Engine, event
+from sqlalchemy.exc import UnboundExecutionError
+from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
+from sqlalchemy.orm.attributes import set_committed_value
+
+from oncekey._coroutines import resolve
+from oncekey._drivers.advice import COMMIT_ADVICE, ended_by_application
+from oncekey._drivers.base import TransactionState
+from oncekey._drivers.sqlalchemy_binds import WriteGuard, connections_of, has_written
+from oncekey._drivers.sqlalchemy_callbacks import Callback, Callbacks
+from oncekey._drivers.sqlalchemy_connection import SqlalchemyConnection, raise_if_aborted
+from oncekey._drivers.sqlalchemy_objects import LoadedAttributes, reload_when_locked
+from oncekey._errors import TransactionError, logger, sqlstate
+
+# A key of `Session.info`. Its value lists the `OrmSession`s that have a transaction open on the session,
+# outermost first.
+_WATCHERS = "oncekey"
+# A key of `Session.info`. It is set once the session's open transaction has flushed objects.
+_HAS_FLUSHED = "oncekey.has_flushed"
+# The key in `Session.info` of the function that `refuse_commits` was given.
+_IS_REFUSED = "oncekey.is_refused"
+
+_ABANDONED = "this handler's request has ended, and its transaction was rolled back"
+_READ_ONLY_TRANSACTION = "25006"
+_MAX_FLUSHES = 100  # As many as SQLAlchemy's commit makes.
+
+
+class OrmSession(SqlalchemyConnection):
+    """Adapts a SQLAlchemy session, and watches for commits and rollbacks by the application."""
+
+    # The transaction that holds the claim: the session's own, or a savepoint in it.
+    _transaction: SessionTransaction | None = None
+    _was_rolled_back = False
+    _guard: WriteGuard | None = None
+    # Snapshots to restore after a rollback, newest first. The oldest is restored last, so its values win.
+    _loaded: tuple[LoadedAttributes, ...] = ()
+    _is_unused = False  # Whether oncekey has yet to send its first statement in the transaction.
+    _changed_class: str | None = None  # The class of an object that was changed after the last `commit_or_flush`.
+
+    def __init__(self, native: Any) -> None:
+        super().__init__(native)
+        self._session: Session = native.sync_session if self.is_async else native
+        self.callbacks = Callbacks(self._session)
+
+    def _connection(self) -> sqlalchemy.Connection:
+        earlier = connections_of(self._session) if self._is_unused else None
+        bind_arguments = {"bind": self._guard.bind} if self._guard else None
+        connection = self._session.__class__.connection(self._session, bind_arguments)
+        self._is_unused = False
+        if earlier is not None and connection not in earlier:
+            # Our statement opened this connection, so SQLAlchemy will ignore any execution options that the application
+            # passes to `Session.connection` later. Make such a call fail instead.
+            self._session.connection = self._refuse_late_options  # type: ignore[method-assign]
+        return connection
+
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        try:
+            return await super().fetch_row(statement, *parameters)
+        except Exception as error:
+            if self._guard is not None and sqlstate(error) == _READ_ONLY_TRANSACTION:
+                self._guard.check_read_only_bind()
+            raise
+
+    def _is_checked_out_by_oncekey(self) -> bool:
+        return not self._session.in_nested_transaction() and isinstance(self._session.get_bind(), Engine)
+
+    def is_connected(self) -> bool:
+        try:
+            bind = self._session.get_bind()
+        except UnboundExecutionError:
+            return True  # There is no pool to wait for, and `guard_writes` reports the mistake.
+        # Count only the bind of the claim. Authentication may have read from a replica.
+        return not isinstance(bind, Engine) or any(each.engine is bind for each in connections_of(self._session))
+
+    def _refuse(self, error: TransactionError) -> NoReturn:
+        """Raises `error`, and keeps it so that the operation fails even if the application catches it."""
+        self.usage_error = error
+        raise error from None
+
+    def _refuse_late_options(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
+        """Stands in for `Session.connection`, and refuses execution options that do not take effect.
+
+        SQLAlchemy ignores these options once the claim has opened the connection, and has no event to report that. The
+        handler would then write at a different isolation level than it asked for, or to another tenant's schema.
+        """
+        connection = self._session.__class__.connection(self._session, bind_arguments, execution_options)
+        for name, value in (execution_options or {}).items():
+            if name == "isolation_level":
+                is_in_effect = value.replace("_", " ").upper() == connection.get_isolation_level()
+            else:
+                is_in_effect = value == connection.get_execution_options().get(name)
+            if not is_in_effect:
+                message = (
+                    "oncekey has begun this transaction, so its isolation level and its other execution options cannot "
+                    f"change; set {name} where the session is created, such as in get_db"
+                )
+                self._refuse(TransactionError(message))
+        return connection
+
+    async def begin(self, *, nested: bool = False) -> None:
+        self._is_unused = True
+        if nested and self.in_transaction():
+            self._transaction = await self._call(self._session.begin_nested)
+        else:
+            self._transaction = self._session.get_transaction() or self._session.begin()
+        self._was_rolled_back = False
+        self._session.info.setdefault(_WATCHERS, []).append(self)
+
+    def guard_writes(self) -> None:
+        self._guard = WriteGuard(self._session, self._refuse)
+
+    def keep_loaded_objects(self) -> None:
+        session = self._session
+        # Take no snapshot after a flush, because the objects may hold values that the rollback undoes.
+        if session.identity_map and not session.info.get(_HAS_FLUSHED):
+            self._loaded = (LoadedAttributes(session), *self._loaded)
+
+    @contextmanager
+    def without_expiry(self) -> Iterator[None]:
+        expires, self._session.expire_on_commit = self._session.expire_on_commit, False
+        try:
+            yield
+        finally:
+            self._session.expire_on_commit = expires
+            reload_when_locked(self._session)
+
+    async def has_only_read(self) -> bool:
+        session, transaction = self._session, self._session.get_transaction()
+        if transaction is None or transaction.origin is not SessionTransactionOrigin.AUTOBEGIN:
+            return False
+        if session.in_nested_transaction() or session.info.get(_WATCHERS) or self._has_changed_objects():
+            return False
+        if isinstance(session.bind, sqlalchemy.Connection):
+            # The session is bound to a connection, as in a test. That connection's transaction may hold the test's own
+            # writes, so asking PostgreSQL would wrongly count them as the session's.
+            return True
+        return not await self._call(lambda: any(map(has_written, connections_of(session))))
+
+    async def has_writes(self, own_schema: str) -> bool:
+        return self._session.is_active and (self._has_changed_objects() or await super().has_writes(own_schema))
+
+    def _has_changed_objects(self) -> bool:
+        """Returns whether the open transaction has flushed an object, or would flush one at its commit."""
+        session = self._session
+        if session.info.get(_HAS_FLUSHED) or session.new or session.deleted:
+            return True
+        return any(map(session.is_modified, session.dirty))
+
+    def request_commit(self, callback: Callback | None) -> None:
+        """Flushes and expires the session's objects as its commit would, and keeps `callback` for the real commit."""
+        session = self._session
+        if callback is not None and self._transaction is not None and self._transaction.nested:
+            message = (
+                "with join=True, your own code commits, so oncekey cannot run `then`; call the callback yourself after "
+                "that commit"
+            )
+            self._refuse(TransactionError(message))
+        self._flush_all()
+        if session.expire_on_commit:
+            session.expire_all()
+        for watcher in session.info[_WATCHERS]:
+            watcher.on_commit_request()
+        if callback is not None:
+            self.callbacks.add(callback)
+
+    async def arequest_commit(self, callback: Callback | None) -> None:
+        await self._call(lambda: self.request_commit(callback))
+
+    def _flush_all(self) -> None:
+        """Flushes until nothing is pending. A flush's listener can make a change, which an expiry would discard."""
+        for _ in range(_MAX_FLUSHES):
+            self._session.flush()
+            if not self._needs_flush():
+                return
+        raise TransactionError(f"the session still has changes after {_MAX_FLUSHES} flushes; check its listeners")
+
+    def _needs_flush(self) -> bool:
+        return bool(self._session.new or self._session.dirty or self._session.deleted)
+
+    def on_commit_request(self) -> None:
+        self.is_commit_requested, self._changed_class = True, None
+
+    def on_flush(self) -> None:
+        """Notes a change after `commit_or_flush`. Without oncekey, closing the session would have discarded it."""
+        if self.is_commit_requested:
+            for instance in filter(self._session.is_modified, self._session.dirty):
+                self._changed_class = type(instance).__name__
+
+    def on_commit(self) -> None:
+        """Refuses a commit by the application, unless it only releases a savepoint that the application created."""
+        if self._session.get_nested_transaction() in (None, self._transaction):
+            self._refuse(TransactionError(COMMIT_ADVICE))
+
+    def on_rollback(self, transaction: SessionTransaction) -> None:
+        if transaction is self._transaction:
+            self._was_rolled_back = True
+
+    async def prepare_commit(self) -> TransactionState:
+        assert self._transaction is not None
+        if not self._session.is_active:
+            return TransactionState.ABORTED
+        if not self._transaction.is_active and not self._was_rolled_back:
+            raise ended_by_application()
+        if self._needs_flush():
+            await self._call(self._session.flush)
+        if self._changed_class is not None:
+            raise TransactionError(
+                f"a {self._changed_class} was changed after the last `commit_or_flush`, so nothing was committed. To "
+                "save the change, call `commit_or_flush` again. If the change is only for the response, change a copy "
+                "instead."
+            )
+        if self._guard is not None and self._guard.has_other_connections:
+            await self._call(self._guard.check_other_connections)
+        if not self._has_claim:
+            await self._call(lambda: raise_if_aborted(*connections_of(self._session)))
+        return TransactionState.RESTARTED if self._was_rolled_back else TransactionState.INTACT
+
+    async def commit(self) -> None:
+        assert self._transaction is not None
+        self._stop_watching()
+        await self._call(self._transaction.commit if self._transaction.nested else self._session.commit)
+        self._transaction = None
+        self.callbacks.mark_committed()
+
+    async def run_callbacks(self) -> None:
+        for callback in self.callbacks.take_due():
+            try:
+                await resolve(await self._call(callback))
+                if self.in_transaction() and not await self.has_only_read():
+                    logger.error(
+                        "a `then` callback did not commit its own writes, so they were rolled back; commit in the "
+                        "callback"
+                    )
+            except BaseException as error:
+                logger.exception("a `then` callback failed after the commit, and will not run again")
+                if not isinstance(error, Exception):
+                    raise
+            finally:
+                await self._end_callbacks_transaction()
+
+    async def _end_callbacks_transaction(self) -> None:
+        """Rolls back the transaction that a callback has left open, as by reading an expired attribute.
+
+        Otherwise the session's next commit could save half of the callback's work, and `once` would refuse to begin.
+        """
+        if self.in_transaction():
+            self._transaction, self._loaded = self._session.get_transaction(), ()
+            self.keep_loaded_objects()
+            await self.rollback()
+
+    async def rollback(self) -> None:
+        self._stop_watching()
+        transaction, loaded = self._transaction, self._loaded
+        self._transaction, self._loaded = None, ()
+        if transaction is not None:
+            with suppress(Exception):
+                kept = [value for attributes in loaded for value in attributes.unchanged()]
+                await self._call(transaction.rollback if transaction.nested else self._session.rollback)
+                for instance, name, value in kept:
+                    set_committed_value(instance, name, value)
+                if kept:
+                    reload_when_locked(self._session)
+
+    async def interrupt(self) -> None:
+        """Refuses the statements of other threads during the rollback, which returns the connection to its pool.
+
+        A handler that has outlived its timeout could otherwise write on that connection after the ROLLBACK, and the
+        write would commit with the next request's transaction.
+        """
+        own_thread = get_ident()
+
+        def refuse_other_threads(*_: object) -> None:
+            if get_ident() != own_thread:
+                raise TransactionError(_ABANDONED)
+
+        connections = connections_of(self._session)
+        for connection in connections:
+            event.listen(connection, "before_cursor_execute", refuse_other_threads)
+        await self.rollback()
+        for connection in connections:
+            event.remove(connection, "before_cursor_execute", refuse_other_threads)
+
+    def refuse_commits(self, is_refused: Callable[[], bool]) -> None:
+        self._session.info[_IS_REFUSED] = is_refused
+
+    def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:
+        self.refuse_commits(is_refused)
+        event.listen(self._session, "after_transaction_create", _refuse_transaction)
+
+    def _stop_watching(self) -> None:
+        watchers = self._session.info.get(_WATCHERS, [])
+        if self in watchers:
+            watchers.remove(self)
+        if self._guard is not None:
+            self._guard.close()
+            self._guard = None
+        self._is_unused = False
+        if vars(self._session).get("connection") == self._refuse_late_options:
+            del self._session.connection
+
+
+def owner_of(session: object) -> OrmSession | None:
+    """Returns the adapter that is going to commit the session's transaction, or None if the caller may commit.
+
+    Raises `TransactionError` if `refuse_commits` applies to the caller.
+    """
+    info = getattr(session, "info", None)
+    if not isinstance(info, dict):
+        return None  # The session is a test's mock.
+    owner: OrmSession | None = next(iter(info.get(_WATCHERS, ())), None)
+    if owner is None and _IS_REFUSED in info and info[_IS_REFUSED]():
+        raise TransactionError(
+            "this request's earlier writes were rolled back, so `commit_or_flush` would save only part of the "
+            "operation. If this code compensates for those writes, delete it. To save something despite the rollback, "
+            "call the session's `commit`."
+        )
+    return owner
+
+
+def _refuse_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if session.info[_IS_REFUSED]():
+        raise TransactionError(_ABANDONED)
+
+
+@event.listens_for(Session, "after_flush")
+def _after_flush(session: Session, _: object) -> None:
+    session.info[_HAS_FLUSHED] = True
+    # Tell only the innermost watcher. A function under `once(join=True)` means to save its changes, so they are no
+    # mistake of the handler around it.
+    for watcher in session.info.get(_WATCHERS, ())[-1:]:
+        watcher.on_flush()
+
+
+@event.listens_for(Session, "after_commit")
+def _after_commit(session: Session) -> None:
+    for watcher in session.info.get(_WATCHERS, ()):
+        if (savepoint := session.get_nested_transaction()) is not None:
+            watcher.callbacks.release(savepoint)
+
+
+@event.listens_for(Session, "after_transaction_end")
+def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if transaction.parent is None:
+        session.info.pop(_HAS_FLUSHED, None)
+    for watcher in session.info.get(_WATCHERS, ()):
+        watcher.callbacks.discard(transaction)
+
+
+@event.listens_for(Session, "before_commit", insert=True)
+def _before_commit(session: Session) -> None:
+    for watcher in session.info.get(_WATCHERS, ()):
+        watcher.on_commit()
+
+
+@event.listens_for(Session, "after_soft_rollback")
+def _after_rollback(session: Session, transaction: SessionTransaction) -> None:
+    for watcher in session.info.get(_WATCHERS, ()):
+        watcher.on_rollback(transaction)
