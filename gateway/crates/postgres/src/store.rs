@@ -6,8 +6,16 @@
 //! `is_not_held`).
 //!
 //! An ordinary read never proves that a write has succeeded. The write may be missing from the synchronous standbys,
-//! and the read may come from a former primary. So if a read finds the caller's own write, the store *confirms* it,
-//! with one statement that both reads the record and waits for the standbys (protocol rule E2).
+//! and the read may come from a former primary. So the store *confirms* a record, with one statement that both reads it
+//! and waits for the standbys (protocol rule E2). Each result rests on one of these statements:
+//!
+//! | Result | Statement |
+//! |---|---|
+//! | `Granted`, `Written` | The write, if it changed the record and its wait was not cancelled, or a confirmation |
+//! | `Fenced` | A confirmation |
+//! | `Exists`, with the claim's own token | A confirmation |
+//! | `Exists`, with another token | A read, since nothing is executed. A read confirms a transactional response. |
+//! | An error | Any, since the caller retries an outcome, and does not rely on a claim |
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -161,22 +169,15 @@ impl Store for PostgresStore {
     }
 
     async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        let apply_to = |found: &RecordSnapshot| {
-            change::on_outcome(&found.record, token, outcome.event, outcome.status(), found.now)
-        };
         for _ in 0..MAX_ATTEMPTS {
             let change = Change::Finish(Finish { id, token, outcome: outcome.clone() });
-            let mut existing = match self.write(change).await? {
-                Some(ChangeResult::Written { now, expires, .. }) => return Ok(WriteResult::Written { expires, now }),
-                Some(ChangeResult::Unconfirmed) => None,
-                _ => self.get(id).await?,
-            };
-            // Confirm a missing record too, because that is what this outcome leaves if it releases the key.
-            if existing.as_ref().is_none_or(|found| matches!(apply_to(found), OutcomeChange::AlreadyWritten(_))) {
-                existing = self.confirm(id).await?;
+            if let Some(ChangeResult::Written { now, expires, .. }) = self.write(change).await? {
+                return Ok(WriteResult::Written { expires, now });
             }
-            let Some(found) = existing else { return Ok(WriteResult::Fenced(None)) };
-            match apply_to(&found) {
+            // Decide only from a confirmed record, because any result ends the caller's retries. Even a record that is
+            // missing or refuses the outcome may stem from an earlier write of this outcome, which a failover can undo.
+            let Some(found) = self.confirm(id).await? else { return Ok(WriteResult::Fenced(None)) };
+            match change::on_outcome(&found.record, token, outcome.event, outcome.status(), found.now) {
                 OutcomeChange::AlreadyWritten(expires) => return Ok(WriteResult::Written { expires, now: found.now }),
                 OutcomeChange::Fenced => return Ok(WriteResult::Fenced(Some(Box::new(found)))),
                 // The outcome is valid, but the write skips a row that an application has locked.

@@ -41,7 +41,8 @@ pub trait Store: Send + Sync + 'static {
     async fn claim(&self, claim: ClaimRequest) -> Result<ClaimResult, StoreError>;
 
     /// Writes the outcome of the claim `token` if [`crate::transition()`] allows it. `Written`
-    /// means that the outcome is durable.
+    /// means that the outcome is durable. `Fenced` ends the caller's retries too, so on PostgreSQL it means that the
+    /// synchronous standbys have the record that refused the outcome.
     ///
     /// [`Release`](crate::Event::Release) deletes the record. Repeating it therefore yields `Fenced`, unlike
     /// other outcomes.

@@ -7,12 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{State, StoreHandle};
+use oncekey_store::{Cause, ClaimRequest, Event, Outcome, State, StoreHandle};
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples, written};
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT, wait_until};
 
-use crate::fixture::{SqlClient, StoreExt, clock, configure, migrated, open, options, run_blocking, start_server};
+use crate::fixture::{
+    SqlClient, StoreExt, cancelling_waits, clock, configure, migrated, open, options, retry_of, run_blocking,
+    start_server,
+};
 
 const CANCEL: &str = "pg_cancel_backend(pid)";
 const TERMINATE: &str = "pg_terminate_backend(pid, 60000)";
@@ -126,5 +129,59 @@ async fn new_primary_does_not_confirm_an_outcome_on_the_old_one() {
         });
         written(&result);
         assert_eq!(failover.other_node().await.snapshot(&claim).await.record.state, State::Completed, "{release:?}");
+    }
+}
+
+/// Ends `claim` with `event` while the standby is cut off, and lets another node try the claim `retry`. Repeats the
+/// outcome until the store answers, as the engine does. Returns the record's state after the failover.
+async fn state_after_refused_outcome(
+    release: Release,
+    claim: &ClaimRequest,
+    event: Event,
+    retry: Option<ClaimRequest>,
+) -> Option<State> {
+    let failover = Failover::start(release).await;
+    let url = failover.old.url(&failover.database);
+    granted(&failover.store.claim(claim.clone()).await);
+    failover.disconnect_standby().await;
+    let end = || failover.store.end(claim, Outcome { event, response: None });
+    let before_failover = async {
+        end().await.expect_err("no standby has the outcome");
+        if let Some(retry) = retry {
+            open(&url, clock()).await.claim(retry).await.expect_err("no standby has the claim");
+        }
+        end().await
+    };
+    let answer = cancelling_waits(&url, before_failover).await;
+    run_blocking(&failover.old, PostgresServer::kill).await;
+    run_blocking(&failover.new, PostgresServer::promote).await;
+    if answer.is_err() {
+        wait_until("the outcome", async || end().await.ok()).await;
+    }
+    failover.other_node().await.get(claim.identity.id()).await.expect("read").map(|found| found.record.state)
+}
+
+/// A claim that stayed `processing` would become unknown, and block a key whose request had no effect.
+#[tokio::test]
+async fn freed_key_stays_free_although_a_retry_claimed_it_on_the_old_primary() {
+    for release in Release::for_tier() {
+        let claim = claim_for("k");
+        for (event, retry, expected) in [
+            (Event::Fail, retry_of(&claim, State::Failed), Some(State::Failed)),
+            (Event::Release, claim_for("k"), None),
+        ] {
+            let state = state_after_refused_outcome(release, &claim, event, Some(retry)).await;
+            assert_eq!(state, expected, "{release:?} {event:?}");
+        }
+    }
+}
+
+/// A transactional claim that stayed `processing` would count as safe to retry, and its handler would run again.
+#[tokio::test]
+async fn success_without_a_commit_stays_unknown_after_a_failover() {
+    for release in Release::for_tier() {
+        let claim = ClaimRequest { transactional: true, ..claim_for("k") };
+        let state = state_after_refused_outcome(release, &claim, Event::MarkUnknown(Cause::NotCommitted), None).await;
+        assert_eq!(state, Some(State::Unknown), "{release:?}");
     }
 }

@@ -82,6 +82,20 @@ pub(crate) async fn configure(url: &str, name: &str, value: &str) {
     SqlClient::connect_to(url).await.execute("CHECKPOINT").await;
 }
 
+/// Awaits `call`, and meanwhile cancels every wait for a standby on the server at `url`.
+pub(crate) async fn cancelling_waits<T>(url: &str, call: impl Future<Output = T>) -> T {
+    const CANCEL: &str = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+    let db = SqlClient::connect_to(url).await;
+    let cancel = wait_until("the call to end", async || {
+        db.execute(CANCEL).await;
+        None
+    });
+    tokio::select! {
+        result = call => result,
+        never = cancel => never,
+    }
+}
+
 /// Builds the next attempt on an unexpired record that `previous` left in `state`.
 pub(crate) fn retry_of(previous: &ClaimRequest, state: State) -> ClaimRequest {
     let expected = ExpectedRecord { token: previous.token, state, expired: false };

@@ -10,6 +10,7 @@ use oncekey_store::{Clock, EffectiveState, Resolution, State, Store};
 use oncekey_testkit::store::{Actions as _, BrokenStore, Defect, Fault, Op, advance_time, samples};
 use oncekey_testkit::with;
 use oncekey_tower::internal::Settings;
+use oncekey_tower::policy::Policy;
 use tokio::time::Instant;
 
 use crate::engine::fixture::{
@@ -174,4 +175,18 @@ async fn first_write_finishes_when_retries_are_disabled() {
     recording.open();
     assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
+}
+
+/// A failover could undo what a read has found. Only `finish` confirms a record that refuses an outcome.
+#[tokio::test(start_paused = true)]
+async fn success_without_a_commit_is_sent_to_the_store_although_its_claim_has_ended() {
+    let (fixture, upstream, engine) = setup().await;
+    let call = upstream.call_with_policy("k", with!(Policy::default(), transactional = true));
+    let (first, gate) = start_gated(&engine, &upstream, call, Behavior::COMPLETE).await;
+    let claim = fixture.store.last_claim().expect("a claim");
+    fixture.store.finish(claim.identity.id(), claim.token, samples::failed()).await.expect("the claim ends");
+    let before = fixture.store.calls(Op::Finish);
+    gate.open();
+    join(first).await;
+    assert_eq!(fixture.store.calls(Op::Finish), before + 1);
 }
