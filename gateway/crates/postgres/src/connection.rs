@@ -66,7 +66,7 @@ struct OpenConnection {
     silent_since: Arc<parking_lot::Mutex<Option<Instant>>>,
     /// `None` behind a pooler and in sessions for slow statements.
     prepared: Option<Arc<StatementCache>>,
-    /// Counts the server's warnings (see [`Session::commit`]).
+    /// Counts the server's warnings that a wait for a standby was cancelled (see [`Session::commit`]).
     warnings: Arc<AtomicU64>,
 }
 
@@ -247,7 +247,12 @@ where
         match message {
             Ok(AsyncMessage::Notice(notice)) if notice.parsed_severity() == Some(Severity::Warning) => {
                 tracing::warn!(code = notice.code().code(), "PostgreSQL warning: {}", notice.message());
-                warnings.fetch_add(1, Ordering::Release);
+                // Count only the warning of a cancelled wait. Every write can get another warning, for example as the
+                // server nears transaction ID wraparound. The routine identifies it, because its code is generic and
+                // its text is translated. If a proxy has removed the routine, assume the worst.
+                if notice.routine().is_none_or(|routine| routine == "SyncRepWaitForLSN") {
+                    warnings.fetch_add(1, Ordering::Release);
+                }
             }
             Ok(_) => {}
             Err(error) => {
@@ -333,8 +338,8 @@ impl Session {
     /// Like `query`, but prepares the statement if possible, and tells whether the commit is confirmed. The parameter
     /// types must not vary.
     ///
-    /// If the wait for a standby is cancelled, PostgreSQL reports success with a warning. Our statements have no other
-    /// reason to warn.
+    /// If the wait for a standby is cancelled, PostgreSQL reports success with a warning. The statement must evaluate
+    /// [`SHOW_WARNINGS`](crate::sql::SHOW_WARNINGS) whenever it writes, or a setting could hide that warning.
     pub(crate) async fn commit(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Commit, PgError> {
         let connection = self.connection().await?;
         let warnings = connection.warnings.load(Ordering::Acquire);

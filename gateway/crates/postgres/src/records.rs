@@ -22,7 +22,7 @@ use tokio_postgres::types::Type;
 use crate::connection::Session;
 use crate::error::PgError;
 use crate::row::{self, RECORD_COLUMNS};
-use crate::sql::{APPLICATION, FEW_ROWS_HINT, IS_RUNNING, NOW, Statement};
+use crate::sql::{APPLICATION, FEW_ROWS_HINT, IS_RUNNING, NOW, SHOW_WARNINGS, Statement};
 use crate::types::{Param, PgId, PgTimestamp, micros};
 
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
@@ -63,11 +63,15 @@ pub(crate) async fn get_with_responses(session: &Session, ids: &[OperationId]) -
 /// The statement also commits a change that has no effect: an expired lease for an owner that does not exist. Once that
 /// has reached the standbys, so have all earlier commits. A second statement could run on a new primary, where its
 /// commit would prove nothing about the records of the old one.
+///
+/// The owner's 16 bytes include the server's process ID. The row stays locked during the wait, so connections that
+/// shared one row would wait for the standbys one after another.
 pub(crate) async fn get_confirmed(session: &Session, ids: &[OperationId]) -> Result<Found, PgError> {
     static WRITE_AND_SELECT: Statement = Statement::new(|| {
         format!(
             "WITH written AS (
-                 INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
+                 INSERT INTO oncekey.idempotency_nodes (owner, alive_until)
+                 SELECT 'replication '::bytea || int4send(pg_backend_pid()), '-infinity' WHERE {SHOW_WARNINGS}
                  ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until
              )
              {select}",

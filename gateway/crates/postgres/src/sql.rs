@@ -45,8 +45,14 @@ pub(crate) const IS_SAFE_TO_RETRY: &str = "(k.transactional AND k.cause IS NULL)
 /// scan an unanalyzed table, or one of tens of megabytes, instead of looking up a few hundred IDs.
 pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
 
-/// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
-pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
+/// An always-true condition that makes the server send its warnings until the statement has committed, which
+/// [`Session::commit`](crate::connection::Session::commit) relies on. A session setting would not work behind a pooler.
+pub(crate) const SHOW_WARNINGS: &str = "(SELECT set_config('client_min_messages', 'warning', true)) IS NOT NULL";
+
+/// The always-true condition of every statement that writes claims or outcomes. It sets the lock timeout to `$2` and
+/// evaluates [`SHOW_WARNINGS`], once and before the first row.
+pub(crate) static SET_UP_WRITE: Statement =
+    Statement::new(|| format!("(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL AND {SHOW_WARNINGS}"));
 
 /// Returns the condition that a statement can change record `k` without waiting for an application. If
 /// an application may have locked the row, the condition tries to lock it and is false if that fails.

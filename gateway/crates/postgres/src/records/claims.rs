@@ -6,7 +6,7 @@
 use oncekey_store::ClaimRequest;
 use tokio_postgres::types::Type;
 
-use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_LOCK_TIMEOUT, Statement, is_not_held};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_UP_WRITE, Statement, is_not_held};
 use crate::types::{Params, PgId, micros};
 
 /// Selects a batch of claims, as passed by [`add_columns`]. `$1` is the clock override and `$2` the lock timeout.
@@ -74,10 +74,11 @@ pub(super) static INSERT: Statement = Statement::new(|| {
                 'processing', {NOW}, {NOW}, {NOW} + claim_ttl_micros * {MICROSECOND},
                 nextval('oncekey.idempotency_claims'), 1
          FROM ({CLAIMS}) AS claim
-         WHERE {SET_LOCK_TIMEOUT}
+         WHERE {set_up_write}
              AND (SELECT k.transactional FROM oncekey.idempotency_keys AS k WHERE k.id = claim.id) IS NOT TRUE
          ON CONFLICT (id) DO NOTHING
-         RETURNING id, attempts, started_at, deadline"
+         RETURNING id, attempts, started_at, deadline",
+        set_up_write = *SET_UP_WRITE
     )
 });
 
@@ -95,7 +96,7 @@ pub(super) static REPLACE: Statement = Statement::new(|| {
     let max_earlier_attempts = i32::MAX - 1;
     format!(
         "WITH clock AS MATERIALIZED (
-             SELECT coalesce($1, clock_timestamp()) AS now, set_config('lock_timeout', $2, true)
+             SELECT coalesce($1, clock_timestamp()) AS now WHERE {set_up_write}
          ), claims AS MATERIALIZED (
              SELECT * FROM ({CLAIMS}) AS claim WHERE {FEW_ROWS_HINT}
          ), expected AS MATERIALIZED (
@@ -126,6 +127,7 @@ pub(super) static REPLACE: Statement = Statement::new(|| {
            AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND EXISTS (
                  SELECT FROM leases WHERE leases.owner = k.owner AND leases.alive_until > {NOW}))
            AND {is_not_held}
-         RETURNING k.id, k.attempts, k.started_at, k.deadline"
+         RETURNING k.id, k.attempts, k.started_at, k.deadline",
+        set_up_write = *SET_UP_WRITE
     )
 });

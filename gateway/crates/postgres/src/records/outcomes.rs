@@ -7,7 +7,7 @@ use oncekey_core::OperationId;
 use oncekey_store::{Event, Outcome, State, Token, transition};
 use tokio_postgres::types::Type;
 
-use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_LOCK_TIMEOUT, Statement, is_not_held};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, SET_UP_WRITE, Statement, is_not_held};
 use crate::types::{Params, PgId};
 
 /// The arguments of [`oncekey_store::Store::finish`].
@@ -57,9 +57,10 @@ pub(super) fn finish_running_sql(first_param: usize) -> String {
                  unnest(${heads}::bytea[]) AS head, unnest(${bodies}::bytea[]) AS body,
                  generate_series(1, cardinality(${ids})) AS ordinal
          ) AS outcome
-         WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT}
+         WHERE {FEW_ROWS_HINT} AND {set_up_write}
            AND k.id = outcome.id AND k.token = outcome.token AND k.state = 'processing' AND NOT k.transactional
-         RETURNING k.id, k.attempts, k.completed_at, k.expires_at"
+         RETURNING k.id, k.attempts, k.completed_at, k.expires_at",
+        set_up_write = *SET_UP_WRITE
     )
 }
 
@@ -73,9 +74,10 @@ pub(super) static FINISH_RUNNING: Statement = Statement::new(|| finish_running_s
 /// not have locked it, because waiting would stall the batch.
 pub(super) static FINISH: Statement = Statement::new(|| {
     let accepts_outcome = format!(
-        "{SET_LOCK_TIMEOUT} AND k.id = outcome.id AND k.token = outcome.token
+        "{set_up_write} AND k.id = outcome.id AND k.token = outcome.token
          AND k.state = ANY (string_to_array(outcome.from_states, ' '))
          AND (NOT k.transactional OR k.state = 'processing') AND {is_not_held}",
+        set_up_write = *SET_UP_WRITE,
         is_not_held = is_not_held("outcome.id")
     );
     format!(

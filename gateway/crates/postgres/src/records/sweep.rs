@@ -61,7 +61,12 @@ const DELETE_EXPIRED_RECORDS: &str = "\
     SELECT count(*) FROM expired";
 
 /// Every process start adds a lease, so expired ones must be deleted. A missing lease counts as expired.
-const DELETE_EXPIRED_LEASES: &str = "DELETE FROM oncekey.idempotency_nodes WHERE alive_until <= $1";
+///
+/// Locked leases are skipped. Each connection that confirms a commit locks one while it waits for the standbys, so the
+/// sweep would wait for them in turn, and meanwhile block the connections whose leases it has deleted.
+const DELETE_EXPIRED_LEASES: &str = "\
+    DELETE FROM oncekey.idempotency_nodes WHERE owner = ANY (ARRAY(
+        SELECT owner FROM oncekey.idempotency_nodes WHERE alive_until <= $1 FOR UPDATE SKIP LOCKED))";
 
 /// See [`oncekey_store::Store::sweep`].
 pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Result<SweepStats, PgError> {

@@ -2,6 +2,7 @@
 //! and through PgBouncer, plus PostgreSQL-specific tests.
 
 mod batching;
+mod confirmation;
 mod disconnects;
 mod encryption;
 mod failover;
