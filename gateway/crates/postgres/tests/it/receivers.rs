@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 use std::sync::Arc;
 
+use oncekey_store::Guarantee;
 use oncekey_store::GuaranteeLevel::{self, AtMostOnce, AtMostOnceUntilFailover};
 use oncekey_testkit::{PostgresServer, Process, Release, TempDir, scratch_dir};
 
@@ -88,10 +89,14 @@ impl Primary {
         (process, directory)
     }
 
-    /// Returns the level that a new store with this role reports.
-    async fn level(&self, role: &str) -> GuaranteeLevel {
+    /// Returns the guarantee that a new store with this role reports.
+    async fn guarantee(&self, role: &str) -> Guarantee {
         let store = open_with_server_clock(&self.url().replace("//postgres@", &format!("//{role}@"))).await;
-        store.guarantee().await.expect("guarantee").level
+        store.guarantee().await.expect("guarantee")
+    }
+
+    async fn level(&self, role: &str) -> GuaranteeLevel {
+        self.guarantee(role).await.level
     }
 
     /// Deletes the note that a standby was seen, and returns whether there was one.
@@ -151,38 +156,63 @@ async fn idle_connection_is_no_standby_for_a_role_that_can_tell() {
 }
 
 #[tokio::test]
-async fn synchronous_tool_does_not_protect_an_asynchronous_standby() {
+async fn no_standby_is_synchronous_if_a_tool_can_fill_the_quorum() {
     for release in Release::for_tier() {
         for (tool, name) in [(Tool::Archiver, "pg_receivewal"), (Tool::ChangeStream, "pg_recvlogical")] {
             let primary = Primary::start(release).await;
             let _standby = primary.server.standby("second").expect("the standby starts");
             primary.wait_for_receivers(1, "replay_lsn IS NOT NULL").await;
             let _running = primary.connect(tool).await;
-            for (names, count, level) in [
-                (name.to_owned(), 1, AtMostOnceUntilFailover),
-                (format!("FIRST 2 ({name}, second)"), 2, AtMostOnce),
-                (format!("FIRST 1 ({name}, second)"), 1, AtMostOnceUntilFailover),
+            // The setting, the priorities that it gives to the standby and to the tool, and the level.
+            for (names, [of_standby, of_tool], level) in [
+                ("second", [1, 0], AtMostOnce),
+                ("TOOL", [0, 1], AtMostOnceUntilFailover),
+                ("FIRST 2 (TOOL, second)", [2, 1], AtMostOnce),
+                ("FIRST 1 (TOOL, second)", [2, 1], AtMostOnceUntilFailover),
+                ("ANY 1 (*)", [1, 1], AtMostOnceUntilFailover),
+                ("ANY 2 (*)", [1, 1], AtMostOnce),
+                ("\tany\t02\t(*)", [1, 1], AtMostOnce),
+                ("FIRST 1 (second, TOOL)", [1, 2], AtMostOnceUntilFailover),
+                ("2(second, TOOL)", [1, 2], AtMostOnce),
+                ("2, second, TOOL", [2, 3], AtMostOnceUntilFailover),
+                (r#""ANY 2 (", second, TOOL"#, [2, 3], AtMostOnceUntilFailover),
             ] {
-                configure(&primary.url(), "synchronous_standby_names", &names).await;
-                primary.wait_for_receivers(count, "sync_state = 'sync'").await;
-                assert_eq!(primary.level(MONITOR).await, level, "{release:?}, {names}");
+                configure(&primary.url(), "synchronous_standby_names", &names.replace("TOOL", name)).await;
+                let priority = format!("CASE application_name WHEN 'second' THEN {of_standby} ELSE {of_tool} END");
+                primary.wait_for_receivers(2, &format!("sync_priority = {priority}")).await;
+                assert_eq!(primary.level(MONITOR).await, level, "{release:?}, {name}, {names}");
             }
         }
     }
 }
 
 #[tokio::test]
-async fn base_backup_that_replaces_the_synchronous_standby_lowers_the_level() {
+async fn level_is_unverified_if_the_role_cannot_see_the_quorum() {
+    for release in Release::for_tier() {
+        let primary = Primary::start(release).await;
+        let _standby = primary.server.standby("second").expect("the standby starts");
+        configure(&primary.url(), "synchronous_standby_names", "*").await;
+        primary.wait_for_receivers(1, "sync_state = 'sync'").await;
+        let guarantee = primary.guarantee(PLAIN).await;
+        assert_eq!(guarantee.level, AtMostOnceUntilFailover, "{release:?}");
+        assert!(guarantee.limits[0].contains("pg_monitor"), "{guarantee:?}");
+        assert_eq!(guarantee.assume(Some(AtMostOnce)).level, AtMostOnce, "{release:?}");
+    }
+}
+
+#[tokio::test]
+async fn base_backup_that_can_replace_the_synchronous_standby_lowers_the_level() {
     for release in Release::for_tier() {
         let primary = Primary::start(release).await;
         let standby = Arc::new(primary.server.standby("second").expect("the standby starts"));
         configure(&primary.url(), "synchronous_standby_names", "*").await;
         primary.wait_for_receivers(1, "sync_state = 'sync'").await;
-        for role in [MONITOR, PLAIN] {
-            assert_eq!(primary.level(role).await, AtMostOnce, "{release:?}, {role}");
-        }
-        run_blocking(&standby, PostgresServer::stop).await;
+        assert_eq!(primary.level(MONITOR).await, AtMostOnce, "{release:?}");
         let _running = primary.connect(Tool::BaseBackup).await;
+        primary.wait_for_receivers(2, "sync_state <> 'async'").await;
+        assert_eq!(primary.level(MONITOR).await, AtMostOnceUntilFailover, "{release:?}");
+
+        run_blocking(&standby, PostgresServer::stop).await;
         primary.wait_for_receivers(0, "application_name = 'second'").await;
         primary.wait_for_receivers(1, "sync_state = 'sync'").await;
         for role in [MONITOR, PLAIN] {
