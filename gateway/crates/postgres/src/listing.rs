@@ -29,56 +29,61 @@ static MATCHES_FILTER: Statement = Statement::new(|| {
     )
 });
 
-/// Selects the IDs of all running claims. The `ORDER BY` and the `LIMIT`, which is NULL and so limits
-/// nothing, make the planner use the index of running claims even without table statistics.
-static RUNNING_IDS: Statement = Statement::new(|| {
+/// Returns a statement that lists a page, newest claim first. `finished` selects that page's candidates among the
+/// records that are not running.
+///
+/// A running claim can have the effective state `processing` or `unknown`. No index orders those claims by number, so
+/// each page reads all of them. They are few, because sweeps end the expired ones. The inner `ORDER BY` and `LIMIT`,
+/// which is NULL and so limits nothing, make the planner use their index even without table statistics.
+fn list_sql(finished: &str) -> String {
     format!(
-        "SELECT id FROM oncekey.idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)"
+        "WITH running AS (
+             SELECT * FROM oncekey.idempotency_keys AS k
+             WHERE {IS_RUNNING} AND ($8 IS NULL OR $8 IN ('processing', 'unknown'))
+             ORDER BY deadline DESC LIMIT (SELECT NULL::bigint)
+         ), page AS (
+             ({finished})
+             UNION ALL
+             (SELECT * FROM running AS k WHERE k.claim_no < $2 AND {matches_filter} ORDER BY k.claim_no DESC LIMIT $9)
+         )
+         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
+         ORDER BY k.claim_no DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER
     )
-});
+}
 
-/// Lists all records, or those in the state `$8`, newest claim first. Running claims are not in the
-/// index that has this order, so they are selected separately.
+/// Lists all records, or those in the state `$8`.
 ///
 /// `CASE` and the subquery hide the filter and the limit from the planner. Without table statistics, it
 /// would expect few matches and sort the whole table.
 static LIST: Statement = Statement::new(|| {
-    format!(
-        "WITH page AS (
-             (SELECT * FROM oncekey.idempotency_keys AS k
-              WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
-                  AND CASE WHEN ($8 IS NULL OR k.state = $8) AND {matches_filter} THEN true END
-              ORDER BY k.claim_no DESC LIMIT (SELECT $9))
-             UNION ALL
-             SELECT * FROM oncekey.idempotency_keys AS k
-             WHERE $8 IS NULL AND k.id = ANY (ARRAY({running_ids})) AND k.claim_no < $2 AND {matches_filter}
-         )
-         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
-         ORDER BY k.claim_no DESC LIMIT $9",
-        matches_filter = *MATCHES_FILTER,
-        running_ids = *RUNNING_IDS
-    )
+    list_sql(&format!(
+        "SELECT * FROM oncekey.idempotency_keys AS k
+         WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
+             AND CASE WHEN ($8 IS NULL OR k.state = $8) AND {matches_filter} THEN true END
+         ORDER BY k.claim_no DESC LIMIT (SELECT $9)",
+        matches_filter = *MATCHES_FILTER
+    ))
 });
 
-/// Lists the few records whose effective state may be `$8`, which is `processing` or `unknown`. A running
-/// claim can have either state.
+/// Lists the records whose effective state may be `$8`, which is `processing` or `unknown`.
+///
+/// The statement makes the planner read the index of unknown records in order, whatever the statistics say. Only that
+/// index has the order of both columns, so any other plan must sort. `generate_series` returns one row, but the planner
+/// assumes a thousand, which makes every sort look expensive. With statistics from an outage, the planner would
+/// otherwise search all finished records for the few that are still unknown.
 static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
-    format!(
-        "WITH candidates AS MATERIALIZED (
-             ({running_ids})
-             UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND state = 'unknown'
-         )
-         SELECT {RECORD_COLUMNS}
-         FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
-         WHERE k.id = ANY (ARRAY(SELECT id FROM candidates)) AND k.claim_no < $2 AND {matches_filter}
-         ORDER BY k.claim_no DESC LIMIT $9",
-        matches_filter = *MATCHES_FILTER,
-        running_ids = *RUNNING_IDS
-    )
+    list_sql(&format!(
+        "SELECT k.* FROM oncekey.idempotency_keys AS k, generate_series(1, (SELECT 1))
+         WHERE $8 = 'unknown' AND k.state = 'unknown' AND k.claim_no < $2 AND CASE WHEN {matches_filter} THEN true END
+         ORDER BY k.claim_no DESC, k.reported DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER
+    ))
 });
 
-/// Maximum rows per query, balancing memory use against round trips.
-const MAX_CHUNK_ROWS: u32 = 1000;
+/// Maximum rows per query, balancing memory use against round trips. A page of a thousand records and its extra row
+/// fit into one query.
+const MAX_CHUNK_ROWS: u32 = 1024;
 
 /// Lists matching records whose claim numbers are below `before`.
 pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, limit: u32) -> Result<Page, PgError> {

@@ -164,6 +164,41 @@ async fn listings_never_scan_table() {
     }
 }
 
+/// A page must cost the same however many records are unknown, and whatever the statistics say about that. Otherwise
+/// listing all of them would take quadratic time, or a page of a few would read the whole table.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn page_of_unknown_records_reads_only_its_own_rows() {
+    const ROWS_READ: &str =
+        "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
+    const ANALYZE: &str = "ANALYZE oncekey.idempotency_keys";
+    let make_unknown = |condition| {
+        format!(
+            "UPDATE oncekey.idempotency_keys SET state = CASE WHEN {condition} THEN 'unknown' ELSE 'completed' END
+             WHERE (state = 'unknown') <> ({condition})"
+        )
+    };
+    let [tenth, oldest, all] = ["claim_no % 10 = 0", "claim_no <= 30", "TRUE"].map(make_unknown);
+    let (database, db) = unanalyzed_database().await;
+    // Give the records the IDs and the expiry with which they can be listed.
+    let fill = FILL
+        .replace("md5(n::text)::uuid", "oncekey._operation_id('default', 'filler', n::text)")
+        .replace("'static'", "'sql'")
+        .replace("now(), 1", "'2100-01-01', 1");
+    db.execute(&fill).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
+    let filter = Filter { state: Some(State::Unknown), ..Filter::default() };
+    // Each change of the records leaves the statistics stale, until the next `ANALYZE`.
+    for (step, change) in [&tenth, ANALYZE, &oldest, ANALYZE, &all, ANALYZE, &oldest].into_iter().enumerate() {
+        db.execute(change).await;
+        let before = db.flushed_count(ROWS_READ).await;
+        let first = store.list(&filter, None, 10).await.expect("listed");
+        let second = store.list(&filter, first.next, 10).await.expect("listed");
+        assert_eq!((first.records.len(), second.records.len()), (10, 10));
+        let rows = db.flushed_count(ROWS_READ).await - before;
+        assert!(rows < 50, "{rows} rows after step {step}: {change}");
+    }
+}
+
 /// Every finished claim leaves an entry in the index of running claims until the next vacuum. Sweeps must
 /// mark these entries as dead, or each sweep would visit all their rows again.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
