@@ -1,5 +1,7 @@
 //! JSON Web Key Sets (RFC 7517) and key selection.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
@@ -66,7 +68,7 @@ impl Key {
         if algorithms.is_empty() || !allows_verification(jwk) {
             return None;
         }
-        let key = DecodingKey::from_jwk(jwk).ok()?;
+        let key = decoding_key(jwk)?;
         if key.family() == AlgorithmFamily::Hmac && key.try_get_as_bytes().is_ok_and(|key| key.len() < MIN_SECRET_BYTES)
         {
             tracing::warn!(
@@ -75,6 +77,27 @@ impl Key {
         }
         Some(Self { id: jwk.common.key_id.clone(), algorithms, material: key })
     }
+}
+
+/// Decodes a key of a supported type, whose numbers may have more or fewer leading zeros than RFC 7518 allows.
+///
+/// Issuers that encode Java's `BigInteger` add a zero byte for the sign, and omit the zeros that pad a coordinate. No
+/// signature would match such a key as it is written.
+fn decoding_key(jwk: &Jwk) -> Option<DecodingKey> {
+    match &jwk.algorithm {
+        AlgorithmParameters::RSA(key) => DecodingKey::from_rsa_components(&pad(&key.n, 0)?, &pad(&key.e, 0)?).ok(),
+        AlgorithmParameters::EllipticCurve(key) => {
+            let length = if key.curve == EllipticCurve::P256 { 32 } else { 48 };
+            DecodingKey::from_ec_components(&pad(&key.x, length)?, &pad(&key.y, length)?).ok()
+        }
+        _ => DecodingKey::from_jwk(jwk).ok(),
+    }
+}
+
+/// Encodes a base64url number again, with only as many leading zero bytes as it needs to be `length` bytes long.
+fn pad(number: &str, length: usize) -> Option<String> {
+    let digits: Vec<u8> = URL_SAFE_NO_PAD.decode(number).ok()?.into_iter().skip_while(|byte| *byte == 0).collect();
+    Some(URL_SAFE_NO_PAD.encode([vec![0; length.saturating_sub(digits.len())], digits].concat()))
 }
 
 /// Returns whether the key's `use` and `key_ops` permit signature verification.

@@ -55,6 +55,40 @@ fn token_verifies_only_with_matching_key() {
     }
 }
 
+/// Returns the issuer's public key, after `change` has been applied to the bytes of its member `name`.
+fn public_with(issuer: &Issuer, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> Value {
+    let mut public = issuer.public();
+    let mut bytes = URL_SAFE_NO_PAD.decode(public[name].as_str().unwrap()).unwrap();
+    change(&mut bytes);
+    public[name] = json!(URL_SAFE_NO_PAD.encode(bytes));
+    public
+}
+
+#[test]
+fn number_in_a_key_may_have_a_leading_zero_byte() {
+    for (algorithm, names) in
+        [(Algorithm::RS256, ["n", "e"]), (Algorithm::ES256, ["x", "y"]), (Algorithm::ES384, ["x", "y"])]
+    {
+        let issuer = Issuer::new(algorithm, None);
+        for name in names {
+            let (verifier, _) = new_verifier(&[public_with(&issuer, name, |bytes| bytes.insert(0, 0))]);
+            assert_eq!(verifier.verify(issuer.sign(&claims()).as_bytes()).err(), None, "{algorithm:?} {name}");
+        }
+    }
+}
+
+#[test]
+fn coordinate_that_starts_with_a_zero_byte_may_keep_or_omit_it() {
+    // One key in 256 has such a coordinate.
+    let starts_with_zero =
+        |issuer: &Issuer| URL_SAFE_NO_PAD.decode(issuer.public["x"].as_str().unwrap()).unwrap()[0] == 0;
+    let issuer = std::iter::repeat_with(|| Issuer::new(Algorithm::ES256, None)).find(starts_with_zero).unwrap();
+    for public in [issuer.public(), public_with(&issuer, "x", |bytes| _ = bytes.remove(0))] {
+        let (verifier, _) = new_verifier(&[public]);
+        assert_eq!(verifier.verify(issuer.sign(&claims()).as_bytes()).err(), None);
+    }
+}
+
 /// The algorithm confusion attack: signing with the public key as an HMAC secret.
 #[test]
 fn public_key_is_never_used_as_hmac_secret() {
