@@ -70,5 +70,6 @@ def qualify(schema: str, statement: str) -> str:
     """Rewrites a statement that names its objects as `oncekey.NAME` so that it uses `schema`."""
 
 def install_statement(schema: str) -> str: ...
+def revocations_query(schema: str) -> str: ...
 def stall_query(schema: str, timeout_millis: int) -> str:
     """Returns a query for what a stalled server makes statements wait for. Its value is NULL if there is no stall."""

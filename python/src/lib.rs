@@ -276,6 +276,11 @@ mod _core {
     }
 
     #[pyfunction]
+    fn revocations_query(schema: &str) -> PyResult<String> {
+        Ok(schema.parse::<Schema>().map_err(invalid)?.revocations_query())
+    }
+
+    #[pyfunction]
     fn stall_query(schema: &str, timeout_millis: u64) -> PyResult<String> {
         Ok(schema.parse::<Schema>().map_err(invalid)?.stall_query(Duration::from_millis(timeout_millis), true))
     }

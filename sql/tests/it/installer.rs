@@ -72,6 +72,31 @@ async fn default_privileges_do_not_allow_triggers_or_foreign_keys() {
 }
 
 #[tokio::test]
+async fn current_functions_are_revoked_from_public_by_a_role_that_may() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let (db, role) = (shop.connect().await, format!("{}_shop", shop.name));
+    let callable_by = |role: &str| {
+        format!(
+            "SELECT count(*) FROM pg_proc \
+             WHERE pronamespace = 'oncekey'::regnamespace AND has_function_privilege('{role}', oid, 'EXECUTE')"
+        )
+    };
+    db.execute(&format!(
+        "CREATE FUNCTION oncekey.applications_own() RETURNS integer RETURN 1; \
+         CREATE ROLE {role}; GRANT ALL ON SCHEMA oncekey TO {role}; \
+         GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}, PUBLIC"
+    ))
+    .await;
+    let all = db.count(&callable_by("public")).await;
+
+    db.execute(&format!("SET ROLE {role}; {}; RESET ROLE", script())).await;
+    assert_eq!(db.count(&callable_by("public")).await, all);
+
+    db.execute(&script()).await;
+    assert_eq!((db.count(&callable_by("public")).await, db.count(&callable_by(&role)).await), (1, all));
+}
+
+#[tokio::test]
 async fn claims_work_without_standard_conforming_strings() {
     let shop = Shop::empty().await;
     let db = shop.connect().await;

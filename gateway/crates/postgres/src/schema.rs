@@ -79,6 +79,11 @@ async fn install(session: &Session) -> Result<MigrationReport, PgError> {
     }
     let from = current_version(session).await?;
     if from >= VERSION {
+        // A restore without privileges leaves the version current, but lets every role call the functions.
+        let rows = session.read(&schema.revocations_query(), &[]).await?;
+        if let Some(revocations) = rows.first().map_or(Ok(None), |row| row.try_get(0))? {
+            session.batch(revocations).await?;
+        }
         return Ok(MigrationReport { from, to: from });
     }
     session.batch(&schema.install_statement()).await.map_err(|failure| match failure.rejection_code() {

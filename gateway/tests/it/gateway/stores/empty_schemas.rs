@@ -57,6 +57,10 @@ async fn dump_without_data_can_be_restored() {
         let statements: Vec<_> = dump.lines().filter(|line| !line.starts_with('\\')).collect();
         let restored = database().await;
         POSTGRES_15.execute(&restored, &statements.join("\n")).await.expect("restore");
+        succeed(&["migrate", "--store", &POSTGRES_15.url(&restored)]);
+        let public = "SELECT count(*) FROM pg_proc \
+            WHERE pronamespace = 'oncekey'::regnamespace AND has_function_privilege('public', oid, 'EXECUTE')";
+        assert_eq!(POSTGRES_15.number(&restored, public).await.expect(public), 0, "{options:?}");
         assert_works_and_upgrades(&restored).await;
     }
 }
