@@ -49,3 +49,17 @@ pub(crate) fn encode<T: Serialize + DeserializeOwned>(result: &T, max_size: u64)
 pub(crate) fn decode<T: DeserializeOwned>(json: &[u8]) -> Result<T, Error> {
     serde_json::from_slice(json).map_err(|error| Error::usage_caused_by(UsageKind::IncompatibleResult, error))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn floats_are_read_back_exactly() {
+        let doubles: Vec<_> = (1..300).map(|cents| f64::from(cents) / 7.0).chain([f64::MIN, 5e-324, -0.0]).collect();
+        let singles: Vec<_> = (1..300_u16).map(|cents| f32::from(cents) / 7.0).collect();
+        let result = (doubles, singles);
+        let stored: (Vec<f64>, Vec<f32>) = decode(&encode(&result, u64::MAX).unwrap()).unwrap();
+        assert_eq!(stored, result);
+    }
+}

@@ -50,6 +50,10 @@ pub(crate) async fn run_script<D: Driver>(connection: &mut Connection<D>, script
                 assert!(!D::execute(connection, "INSERT INTO taken VALUES ('taken')").await);
                 continue;
             }
+            "disconnect" => {
+                assert!(!D::execute(connection, "SELECT pg_terminate_backend(pg_backend_pid())").await);
+                continue;
+            }
             "header" => {
                 let (name, value) = argument.split_once(':').unwrap();
                 ending.headers.append(
