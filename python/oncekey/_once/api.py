@@ -248,27 +248,13 @@ def _identify(scope: Scope, key: ScopePart | bytes, payload: object, settings: S
     scope_text = _SCOPE_PREFIX + scope_text
     key_text = values.encode_key(key if isinstance(key, bytes | bytearray | memoryview) else to_text("key", key))
     operation_id = _core.operation_id(settings.namespace, scope_text, key_text)
-    fingerprint_with = partial(_fingerprint, _as_request(payload))
+    recipe, fingerprint = values.first_fingerprint(payload, settings)
     return Identity(
         operation_id=operation_id if settings.enabled else str(uuid4()),
         scope=scope_text,
         key=key_text,
-        recipe=settings.recipe,
-        fingerprint=fingerprint_with(settings.recipe),
-        fingerprint_with=fingerprint_with,
+        recipe=recipe,
+        fingerprint=fingerprint,
+        fingerprint_with=partial(values.fingerprint_with, payload),
         route=_ROUTE,
     )
-
-
-def _as_request(payload: object) -> _core.Request:
-    if isinstance(payload, bytes | bytearray | memoryview):
-        body = bytes(payload)
-        return _core.Request("POST", "", "", [], body, len(body))
-    body = values.encode_payload(payload)
-    return _core.Request("POST", "", "", [(b"content-type", b"application/json")], body, len(body))
-
-
-def _fingerprint(request: _core.Request, recipe: str) -> bytes:
-    fingerprint = request.fingerprint(recipe)
-    assert fingerprint is not None, "the body is not compressed"
-    return fingerprint

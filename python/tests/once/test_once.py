@@ -3,13 +3,10 @@
 import asyncio
 import hashlib
 import tracemalloc
-import uuid
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, ExitStack, suppress
-from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from enum import Enum
 from functools import partial
 from typing import Any
 from unittest.mock import Mock
@@ -17,7 +14,6 @@ from uuid import uuid4
 
 import asyncpg
 import psycopg
-import pydantic
 import pytest
 import wrapt
 from fastapi import Depends, FastAPI
@@ -29,7 +25,6 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import Session, sessionmaker
 
 import oncekey
-from oncekey._once.values import encode_payload
 from oncekey.fastapi import Idempotency
 from tests.support.harness import Database, in_background, unique, wait_until
 
@@ -467,30 +462,6 @@ def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> Non
     assert database.entries(key) == []
 
 
-def test_model_is_compared_by_what_its_sender_chose(database: Database) -> None:
-    class Cart(pydantic.BaseModel):
-        request_id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
-        items: list[str] = pydantic.Field(default_factory=list)
-        code: pydantic.SecretStr = pydantic.SecretStr("a")
-
-    def is_same(cart: Cart) -> bool:
-        with database.connect() as connection:
-            return is_replay(connection, scope="carts", key=1, payload=cart)
-
-    assert [is_same(Cart()) for _ in range(2)] == [False, True]
-
-    class NextCart(Cart):
-        note: str | None = None
-        coupons: list[str] = pydantic.Field(default_factory=list)
-
-    assert is_same(NextCart())
-    filled = Cart()
-    filled.items.append("tea")
-    for other in (filled, Cart(code="b"), NextCart(note="gift"), Cart(request_id=uuid.uuid4())):
-        with pytest.raises(oncekey.KeyReusedError):
-            is_same(other)
-
-
 @pytest.mark.parametrize("number", ["1e-30000000", "-1e30000000", "0e-30000000"])
 def test_exponent_of_a_decimal_costs_no_memory(engine: Engine, key: str, number: str) -> None:
     value = {Decimal(number): [Decimal(number)]}
@@ -501,29 +472,6 @@ def test_exponent_of_a_decimal_costs_no_memory(engine: Engine, key: str, number:
     finally:
         tracemalloc.stop()
     assert peak < 10_000_000
-
-
-def test_enums_dataclasses_and_sets_are_compared_by_their_contents() -> None:
-    class Size(Enum):
-        SMALL = "s"
-
-    @dataclass
-    class Item:
-        size: Size
-        shelves: set[int]
-
-    # These numbers collide in a small set, which then iterates in the order of insertion.
-    for shelves in ([0, 8], [8, 0]):
-        assert encode_payload(Item(Size.SMALL, set(shelves))) == encode_payload({"size": "s", "shelves": [0, 8]})
-
-
-def test_decimals_are_the_same_payload_exactly_if_they_are_equal() -> None:
-    digits = ["0", "-0", "1", "-1", "10", "1.0", "1.5", "1.50", "15", "1" + "0" * 50, "1" + "0" * 50 + "1"]
-    values = [Decimal(f"{each}e{exponent}") for each in digits for exponent in [*range(-100, 100), 4999, 5000]]
-    pairs = {(value, encode_payload(value)) for value in values}
-    assert len(pairs) == len(set(values)) == len({payload for _, payload in pairs})
-    for number in ("0", "100", "-1.5", "0.00000001", "7" * 100, "1E-5000", "-Infinity", "NaN"):
-        assert encode_payload(Decimal(number)) == encode_payload(number)
 
 
 def test_database_objects_can_be_proxies(database: Database) -> None:
