@@ -17,8 +17,11 @@ _ADAPTERS = {
     "django": "oncekey.django._driver",
     "psycopg": "oncekey._drivers.psycopg",
     "psycopg_pool": "oncekey._drivers.psycopg",
-    "sqlalchemy": "oncekey._drivers.sqlalchemy",
+    "sqlalchemy": "oncekey._drivers.sqlalchemy_pools",
 }
+
+# Matches a parameter of SQLAlchemy's URLs for asyncpg that only tunes the application's own connections.
+_ENGINE_OPTION = "(?<=[?&])((prepared_)?statement_cache_size|command_timeout|async_fallback)=[^&]*&?"
 
 
 def adapt(source: object) -> Connection | Pool:
@@ -51,7 +54,7 @@ def watch_sessions() -> None:
     uses and whether it has flushed.
     """
     if "sqlalchemy" in sys.modules:
-        import_module(f"{__name__}.sqlalchemy")
+        import_module(_ADAPTERS["sqlalchemy"])
 
 
 def pool_for_url(url: str) -> Pool:
@@ -65,9 +68,15 @@ def pool_for_url(url: str) -> Pool:
     # parameters, prefer psycopg, because asyncpg does not know all of libpq's options.
     prefers_asyncpg = parsed["driver"] == "asyncpg" or (parsed["driver"] is None and "?" not in url)
     drivers = ["asyncpg", "psycopg"] if prefers_asyncpg else ["psycopg", "asyncpg"]
+    rest = parsed["rest"]
+    if parsed["driver"] == "asyncpg":
+        # Translate the parameters that SQLAlchemy handles itself. asyncpg would send them to the server, or try only
+        # the last of several hosts.
+        rest = re.sub(_ENGINE_OPTION, "", re.sub("(?<=[?&])ssl=", "sslmode=", rest)).rstrip("?&")
+        rest = re.sub("(?<=[?&])host=[^&]*(&host=[^&]*)+", lambda hosts: hosts[0].replace("&host=", ","), rest)
     for driver in drivers:
         if find_spec(driver) is not None:
-            pool: Pool = import_module(f"{__name__}.{driver}").pool_for_url(f"postgresql{parsed['rest']}")
+            pool: Pool = import_module(f"{__name__}.{driver}").pool_for_url(f"postgresql{rest}")
             return pool
     raise ConfigurationError("a URL needs asyncpg or psycopg 3; install one of them, or pass a SQLAlchemy engine")
 

@@ -1,7 +1,6 @@
 """asyncpg connections and pools."""
 
 from collections.abc import Awaitable, Sequence
-from contextlib import suppress
 from typing import Any
 
 import asyncpg
@@ -84,8 +83,10 @@ class AsyncpgConnection(Connection):
         await self._end(commit=True)
 
     async def rollback(self) -> None:
-        with suppress(Exception):
+        try:
             await self._end(commit=False)
+        except Exception as error:
+            self.had_transient_error |= self.is_transient(error)
 
     async def _end(self, *, commit: bool) -> None:
         block = self._block

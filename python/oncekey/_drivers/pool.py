@@ -6,8 +6,13 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
+from contextvars import ContextVar
 
 from oncekey._drivers.base import Connection
+
+# A function that returns whether an at-most-once handler is running, whose 500 from a closed connection would be
+# recorded. It is no flag, because a server can start the next request in a copy of this one's context.
+needs_ping: ContextVar[Callable[[], bool]] = ContextVar("oncekey_needs_ping", default=lambda: False)
 
 
 class Pool(ABC):
@@ -22,8 +27,8 @@ class Pool(ABC):
     @abstractmethod
     async def acquire(self) -> Connection: ...
 
-    @abstractmethod
-    async def release(self, connection: Connection, *, has_failed: bool = False) -> None: ...
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        await connection.close()
 
     def separate(self) -> "Pool":
         """Returns a pool for oncekey's own statements, which connects like this one but in autocommit mode.
@@ -31,6 +36,9 @@ class Pool(ABC):
         Where the driver allows it, the new pool opens its own connections instead of sharing the application's.
         """
         return self
+
+    def ping_when_needed(self) -> None:  # noqa: B027, because only an engine can
+        """Makes the pool replace a closed connection before it lends it out, while `needs_ping` asks for that."""
 
     def keep_idle_for(self, seconds: int) -> None:  # noqa: B027, because most pools are not ours to close
         """Sets `idle_seconds`, unless the application has chosen to keep no idle connections."""

@@ -71,6 +71,7 @@ class PsycopgConnection(Connection):
         await self._end_adopted("COMMIT")
 
     async def rollback(self) -> None:
+        self.had_transient_error |= self.native.closed
         with suppress(Exception):
             async with self._block:
                 raise psycopg.Rollback

@@ -11,8 +11,8 @@ from sqlalchemy.exc import InvalidRequestError, PendingRollbackError
 from oncekey._coroutines import T, resolve
 from oncekey._drivers import not_postgresql
 from oncekey._drivers.advice import COMMIT_ADVICE, SAVEPOINT_ADVICE
-from oncekey._drivers.base import Connection, TransactionState, number_placeholders
-from oncekey._errors import TransactionError
+from oncekey._drivers.base import Connection, TransactionState, handlers_connection, number_placeholders
+from oncekey._errors import TransactionError, is_transient
 from oncekey._hidden import HiddenBytes, HiddenText
 
 _HIDDEN: dict[type, type] = {str: HiddenText, bytes: HiddenBytes}
@@ -146,6 +146,13 @@ class CoreConnection(SqlalchemyConnection):
     def _stop_watching(self) -> None:
         if event.contains(self._connection(), "commit", self._refuse_commit):
             event.remove(self._connection(), "commit", self._refuse_commit)
+
+
+@event.listens_for(sqlalchemy.Engine, "handle_error")
+def _note_transient_error(context: Any) -> None:
+    connection = handlers_connection.get()
+    if connection is not None and not context.is_pre_ping:
+        connection.had_transient_error |= context.is_disconnect or is_transient(context.original_exception)
 
 
 def raise_if_aborted(*connections: sqlalchemy.Connection) -> None:

@@ -1,21 +1,43 @@
 """SQLAlchemy's engines and sessionmakers, and the connections that oncekey opens with their settings."""
 
 from collections.abc import Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
+from weakref import WeakSet
 
-from sqlalchemy import Engine, NullPool
+import sqlalchemy
+from sqlalchemy import Dialect, Engine, NullPool, event
+from sqlalchemy.exc import InvalidatePoolError
+from sqlalchemy.orm import Session, sessionmaker
 
 from oncekey._coroutines import resolve
 from oncekey._drivers.base import Connection
-from oncekey._drivers.pool import OwnPool, Pool, discard
+from oncekey._drivers.pool import OwnPool, Pool, discard, needs_ping
 from oncekey._drivers.sqlalchemy_connection import CoreConnection, check_dialect
 from oncekey._drivers.sqlalchemy_session import OrmSession
 
 # The attributes that put a psycopg2 connection into autocommit mode, in order. Clear the other options first. To leave
 # autocommit, psycopg2 would otherwise send a SET for each, and wait for a server that may never answer.
 _PSYCOPG2_AUTOCOMMIT = {"isolation_level": None, "readonly": None, "deferrable": None, "autocommit": True}
+
+# The engines whose pools `ping_when_needed` has changed, each as its dialect. Unlike the pool, that outlives `dispose`.
+_pinged: WeakSet[Dialect] = WeakSet()
+
+
+def adapt(source: Any) -> Connection | Pool | None:
+    # The asynchronous classes are recognized by their attributes, because importing them needs greenlet.
+    if isinstance(getattr(source, "sync_session", source), Session):
+        return OrmSession(source)
+    if isinstance(getattr(source, "sync_connection", source), sqlalchemy.Connection):
+        return CoreConnection(source)
+    if isinstance(getattr(source, "sync_engine", source), Engine):
+        return EnginePool(source)
+    if isinstance(source, sessionmaker):
+        return SessionPool(source, is_async=False)
+    if any(cls.__name__ == "async_sessionmaker" for cls in source.__class__.__mro__):
+        return SessionPool(source, is_async=True)
+    return None
 
 
 class _OwnConnection(CoreConnection):
@@ -101,8 +123,23 @@ class EnginePool(Pool):
     async def acquire(self) -> Connection:
         return CoreConnection(await resolve(self._engine.connect()), is_borrowed=True)
 
-    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
-        await connection.close()
+    def ping_when_needed(self) -> None:
+        pool, dialect = self._engine.pool, self._engine.dialect
+
+        def ping(connection: Any, record: Any, _: object) -> None:
+            if not record.info.pop("oncekey.is_new", False) and needs_ping.get()():
+                try:
+                    # Skip the ping if the application has left a transaction open, in which psycopg refuses it.
+                    with suppress(dialect.loaded_dbapi.ProgrammingError):
+                        dialect.do_ping(connection)
+                except Exception as error:
+                    raise InvalidatePoolError from error
+
+        if not pool._pre_ping and dialect not in _pinged:  # noqa: SLF001, because the option has no public attribute
+            _pinged.add(dialect)
+            event.listen(pool, "connect", lambda _, record: record.info.update({"oncekey.is_new": True}))
+            # Ping before the application's listeners, whose statements would fail on a closed connection.
+            event.listen(pool, "checkout", ping, insert=True)
 
     def separate(self) -> Pool:
         check_dialect(self._engine.dialect)
@@ -141,8 +178,8 @@ class SessionPool(Pool):
     async def acquire(self) -> Connection:
         return OrmSession(self._create_session())
 
-    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
-        await connection.close()
+    def ping_when_needed(self) -> None:
+        EnginePool(self._create_session().bind).ping_when_needed()
 
     def separate(self) -> Pool:
         return EnginePool(self._create_session().bind).separate()

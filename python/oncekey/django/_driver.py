@@ -1,6 +1,6 @@
 """Django's database connections."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from traceback import walk_tb
 from typing import Any
@@ -142,6 +142,21 @@ class DjangoConnection(Connection):
         has_savepoint = nested or not self.in_transaction()
         self._block = enter_atomic(self.native, savepoint=has_savepoint)
         self._state = TransactionState.INTACT
+        self._earlier_hooks = len(self.native.run_on_commit)
+        self.native.execute_wrappers.insert(0, self.watch_statement)
+
+    def watch_statement(self, execute: Callable[..., Any], *arguments: Any) -> Any:
+        """An execute wrapper that notes a transient error, even if the application catches it."""
+        try:
+            return execute(*arguments)
+        except Error as error:
+            self.had_transient_error |= super().is_transient(error)
+            raise
+
+    async def has_writes(self, own_schema: str) -> bool:
+        """Also counts an `on_commit` hook that the application has added, because a retry would repeat it."""
+        has_hooks = len(self.native.run_on_commit) > self._earlier_hooks
+        return not self.native.get_rollback() and (has_hooks or await super().has_writes(own_schema))
 
     def reuse_savepoint_names(self) -> None:
         """Makes Django number its savepoints from 1 again, unless a transaction is open and may have some.
@@ -209,6 +224,8 @@ class DjangoConnection(Connection):
         block = self._block
         self._block = None
         if block is not None:
+            with suppress(ValueError):  # The application may have cleared the list.
+                self.native.execute_wrappers.remove(self.watch_statement)
             block.__exit__(error_type, error_type() if error_type else None, None)
 
     async def execute(self, statement: str) -> None:

@@ -59,14 +59,16 @@ class Stream:
             try:
                 self.drain()
             finally:
+                vars(response).pop("close", None)  # Break the reference cycle, which would hold the bodies.
                 close()
 
         # Replace `close`, so that the stream is drained first. Under WSGI, a call of `close` is the only sign that the
         # client has disconnected. Django's `close` shuts the view's iterator down before any hook of ours could run.
         response.close = drain_and_close  # type: ignore[method-assign]
         _serving.stream = self
-        request_started.connect(_forget_stream)
-        request_finished.connect(_drain_unsent_stream)
+        # Connect strongly. For a weak receiver, Django registers a finalizer on each call, and never frees it.
+        request_started.connect(_forget_stream, weak=False)
+        request_finished.connect(_drain_unsent_stream, weak=False)
 
     @property
     def needs_draining(self) -> bool:

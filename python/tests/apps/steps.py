@@ -10,6 +10,7 @@ The steps run in a transaction, which a successful request commits in the end:
 - `orphan` violates a deferred constraint, `deadlock` raises that error, and `sql STATEMENT` runs any statement.
 - `task` adds a background task or an `on_commit` hook, which notes how many rows another connection can see.
 - `header NAME:VALUE` adds a header to the response of `return STATUS` or `raise STATUS`, which end the handler.
+- After `on-error return STATUS` or `on-error raise STATUS`, a statement that fails ends the handler in that way.
 - `crash` raises an unhandled error, and `derive NAME` puts a derived key in the response.
 - `stream` sends two pieces, and `stream HOW` is described below. `large` and `sleep SECONDS` do as they say.
 """

@@ -16,12 +16,11 @@ from unittest.mock import Mock
 import pytest
 from fastapi import APIRouter, Depends, FastAPI, HTTPException
 from fastapi.testclient import TestClient
-from sqlalchemy import NullPool, create_engine, func
+from sqlalchemy import NullPool, create_engine
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlmodel import Field, Session, SQLModel
 
 import oncekey
-from oncekey.fastapi import Idempotency
 from tests.support.docs import CONSUMERS, DOCS, JOBS, samples
 from tests.support.harness import APPS, PACKAGE, ROOT, Database, is_replay
 
@@ -219,24 +218,6 @@ def test_unchanged_fastapi_handlers_replay_unless_they_are_exempt() -> None:
         assert post_twice(client, "/refunds") == REPLAYED
         assert post_twice(client, "/shop/users") == REPLAYED
         assert post_twice(client, "/shop/login") == [(200, False)] * 2
-
-
-@pytest.mark.parametrize(("pre_ping", "responses"), [(True, REPLAYED), (False, [(500, False), (500, True)])])
-def test_pre_ping_keeps_a_closed_connection_from_causing_a_replayed_500(pre_ping: bool, responses: object) -> None:
-    database, app = Database.create(), FastAPI()
-    engine = create_engine(database.url("postgresql+psycopg"), pool_pre_ping=pre_ping)
-    idempotency = Idempotency(engine, scope=lambda: 7)
-    idempotency.init_app(app)
-
-    @app.post("/backend", dependencies=[Depends(idempotency.at_most_once())])
-    def find_backend() -> Any:
-        with engine.connect() as connection:
-            return connection.scalar(func.pg_backend_pid().select())
-
-    with TestClient(app, raise_server_exceptions=False) as client:
-        database.execute("SELECT pg_terminate_backend(%s, 60000)", find_backend())
-        assert post_twice(client, "/backend") == responses
-    engine.dispose()
 
 
 def test_django_samples_replay() -> None:

@@ -4,6 +4,7 @@ import asyncio
 import subprocess
 import sys
 from types import SimpleNamespace
+from typing import Any
 
 import psycopg
 import pytest
@@ -13,8 +14,9 @@ from sqlalchemy import MetaData, NullPool, create_engine
 
 import oncekey
 import oncekey.alembic
+from tests.support.fastapi_routes import post_twice, protect
 from tests.support.faults import holding
-from tests.support.harness import MODE_PATHS, Database, Server, in_background, wait_until
+from tests.support.harness import MODE_PATHS, Database, Server, in_background, unique, wait_until
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
@@ -42,6 +44,29 @@ def test_installation_takes_a_url(database: Database, scheme: str) -> None:
     empty = Database.create(install=False)
     oncekey.install_schema(empty.url(scheme))
     assert empty.function_definitions() == database.function_definitions()
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "ssl=disable",
+        "prepared_statement_cache_size=0",
+        "prepared_statement_cache_size=0&ssl=prefer&command_timeout=30",
+        "sslmode=disable&application_name=shop",
+        "host={address}&host=127.0.0.1:1",
+    ],
+)
+def test_url_takes_the_parameters_of_an_asyncpg_engine(query: str) -> None:
+    database = Database.create(install=False)
+    url = f"{database.url('postgresql+asyncpg')}?{query.format(address=database.address)}"
+    url = url.replace(f"@{database.address}", "@") if "host=" in query else url
+    oncekey.install_schema(url)
+    post_twice(protect(url, unique))
+
+
+def test_url_that_requires_tls_does_not_connect_without_it(database: Database) -> None:
+    with pytest.raises(ConnectionError, match="rejected SSL upgrade"):
+        oncekey.install_schema(f"{database.url('postgresql+asyncpg')}?ssl=require")
 
 
 def test_url_works_with_psycopg_on_windows(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -134,6 +159,18 @@ def test_django_installs_a_missing_schema_although_its_migration_is_applied(data
     restored.execute("DROP SCHEMA oncekey CASCADE")
     migrate_django(restored.url())
     assert restored.function_definitions() == database.function_definitions()
+
+
+@pytest.mark.parametrize("install", [oncekey.install_schema, migrate_django])
+def test_installation_revokes_what_a_restore_without_privileges_allows(database: Database, install: Any) -> None:
+    role = f"{database.name}_reader"
+    database.execute(f"CREATE ROLE {role} IN ROLE pg_read_all_data")
+    database.execute("UPDATE pg_proc SET proacl = NULL WHERE pronamespace = 'oncekey'::regnamespace")
+    claim = f"SET ROLE {role}; SELECT oncekey.claim('alice', gen_random_uuid()::text, sha256(''), lease => '1 hour')"
+    database.execute(claim)
+    install(database.url())
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        database.execute(claim)
 
 
 def test_django_leaves_a_current_schema_of_another_role_alone() -> None:

@@ -1,0 +1,90 @@
+"""A transactional route refuses a session that concurrent requests could share through a `scoped_session`."""
+
+import asyncio
+import threading
+from collections.abc import AsyncIterator, Iterator
+from contextvars import ContextVar
+from typing import Annotated, Any
+
+import pytest
+from fastapi import Depends
+from sqlalchemy.orm import Session, scoped_session
+
+import oncekey
+from oncekey.sqlalchemy import commit_or_flush
+from tests.support.sessions import Order, Shop
+
+pytestmark = pytest.mark.parametrize("shop", ["sync"], indirect=True)
+
+request_number: ContextVar[int] = ContextVar("request_number")
+
+
+def serve(shop: Shop, get_db: Any, protection: Any = None) -> None:
+    @shop.app.post("/", dependencies=[Depends(protection or shop.idempotency.transactional(get_db))])
+    def place_order(db: Annotated[Session, Depends(get_db)]) -> None:
+        db.add(Order())
+        commit_or_flush(db)
+
+
+def from_registry(registry: scoped_session[Session], *, is_async: bool = False) -> Any:
+    def get_db() -> Iterator[Session]:
+        with registry() as session:
+            yield session
+
+    async def get_db_on_loop() -> AsyncIterator[Session]:
+        with registry() as session:
+            yield session
+
+    return get_db_on_loop if is_async else get_db
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize(
+    "scopefunc",
+    [
+        None,
+        threading.get_ident,
+        threading.get_native_id,
+        threading.current_thread,
+        lambda: threading.current_thread().name,
+        lambda: request_number.get(threading.get_ident()),
+    ],
+)
+def test_thread_local_session_is_refused_at_once(shop: Shop, scopefunc: Any, is_async: bool) -> None:
+    serve(shop, from_registry(scoped_session(shop.sessions, scopefunc), is_async=is_async))
+    for headers in ({"Idempotency-Key": "key"}, {}):
+        with pytest.raises(oncekey.ConfigurationError, match="thread-local `scoped_session`"):
+            shop.post(headers)
+    assert (shop.orders(), shop.database.record("key")) == ([], None)
+
+
+def test_handler_may_not_use_a_registry_that_is_keyed_by_thread(shop: Shop) -> None:
+    registry = scoped_session(shop.sessions, threading.get_ident)
+    shop.serve(lambda _: commit_or_flush(registry))
+    with pytest.raises(oncekey.TransactionError, match="thread-local `scoped_session`"):
+        shop.post()
+
+
+@pytest.mark.parametrize("scopefunc", [asyncio.current_task, request_number.get])
+def test_registry_that_is_keyed_by_task_or_request_is_accepted(shop: Shop, scopefunc: Any) -> None:
+    async def number_request() -> None:
+        request_number.set(threading.get_native_id())  # A counter reaches this number one day.
+
+    shop.app.router.dependencies.append(Depends(number_request))
+    serve(shop, from_registry(scoped_session(shop.sessions, scopefunc), is_async=True))
+    assert ([shop.post().status_code for _ in range(2)], shop.orders()) == ([200, 200], [1])
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+def test_session_from_an_override_is_accepted(shop: Shop, is_nested: bool) -> None:
+    def get_tenants_db(db: shop.Db) -> Session:
+        return db
+
+    serve(shop, get_tenants_db if is_nested else shop.get_db)
+    shop.app.dependency_overrides[shop.get_db] = from_registry(scoped_session(shop.sessions))
+    assert ([shop.post().status_code for _ in range(2)], shop.orders()) == ([200, 200], [1])
+
+
+def test_at_most_once_route_accepts_a_thread_local_session(shop: Shop) -> None:
+    serve(shop, from_registry(scoped_session(shop.sessions)), shop.idempotency.at_most_once())
+    assert ([shop.post().status_code for _ in range(2)], shop.orders()) == ([200, 200], [1])

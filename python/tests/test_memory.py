@@ -1,0 +1,47 @@
+"""Requests leave nothing behind, and their bodies are freed without the garbage collector."""
+
+from itertools import product
+
+import httpx
+import pytest
+
+from tests.apps.memory import BODY_SIZE
+from tests.support.harness import MODE_PATHS, TIMEOUT, Database, Server, gunicorn, unique, uvicorn
+
+ROUNDS = 12
+
+
+@pytest.mark.parametrize(
+    ("command", "paths"),
+    [
+        pytest.param(uvicorn("memory_fastapi:app"), [*MODE_PATHS, "/threaded"], marks=pytest.mark.ci),
+        (gunicorn("memory_django:wsgi"), MODE_PATHS),
+    ],
+    ids=["fastapi", "django"],
+)
+def test_requests_on_one_connection_leave_nothing_behind(
+    database: Database, command: list[str], paths: list[str]
+) -> None:
+    with (
+        Server(database, command, {}, ready_path="/report") as server,
+        httpx.Client(base_url=server.client.base_url, timeout=TIMEOUT, trust_env=False) as client,
+    ):
+
+        def send_round() -> None:
+            """Sends an order, its retry, another order with its key, and an invalid key, for each kind of ending."""
+            for path, ending in product(paths, ["201", "409", "500", "raise", "stream"]):
+                key = unique()
+                for sent_key, letter in [(key, "a"), (key, "a"), (key, "b"), ("a,b", "a")]:
+                    request = {"json": {"text": letter * BODY_SIZE}, "headers": {"Idempotency-Key": sent_key}}
+                    response = client.post(path, params={"ending": ending}, **request)
+                assert response.headers["oncekey-problem"] == "key-invalid"
+
+        send_round()
+        before = client.get("/report").json()
+        for _ in range(ROUNDS):
+            send_round()
+        after = client.get("/report").json()
+    # The server holds the latest bodies. asyncio keeps about 100 cancelled timers, each with a request's two objects.
+    assert after["bodies"] < ROUNDS / 2
+    assert after["requests"] < 250
+    assert after["finalizers"] - before["finalizers"] < ROUNDS
