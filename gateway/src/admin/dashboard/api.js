@@ -6,6 +6,15 @@ const DEFAULT_TIMEOUT_MS = 15_000;
 /** Longer than the admin API's own limit of a minute, so that its answer arrives. */
 export const SCAN_TIMEOUT_MS = 65_000;
 const TOKEN_STORAGE_KEY = "oncekey-token";
+const TOKEN_FRAGMENT = "#token=";
+
+// The link that oncekey prints has the token in its fragment, which a browser never sends to a server.
+if (location.hash.startsWith(TOKEN_FRAGMENT)) {
+  sessionStorage.setItem(TOKEN_STORAGE_KEY, location.hash.slice(TOKEN_FRAGMENT.length));
+  history.replaceState(null, "", location.pathname + location.search);
+}
+// A new link in an open tab changes only the fragment, which does not load the page again.
+addEventListener("hashchange", () => location.hash.startsWith(TOKEN_FRAGMENT) && location.reload());
 
 /** The open token prompt, which all requests that receive a 401 share. */
 let pendingToken = null;
