@@ -37,9 +37,6 @@ class Pool(ABC):
         """
         return self
 
-    def ping_when_needed(self) -> None:  # noqa: B027, because only an engine can
-        """Makes the pool replace a closed connection before it lends it out, while `needs_ping` asks for that."""
-
     def keep_idle_for(self, seconds: int) -> None:  # noqa: B027, because most pools are not ours to close
         """Sets `idle_seconds`, unless the application has chosen to keep no idle connections."""
 

@@ -21,7 +21,7 @@ from oncekey._drivers.sqlalchemy_session import OrmSession
 # autocommit, psycopg2 would otherwise send a SET for each, and wait for a server that may never answer.
 _PSYCOPG2_AUTOCOMMIT = {"isolation_level": None, "readonly": None, "deferrable": None, "autocommit": True}
 
-# The engines whose pools `ping_when_needed` has changed, each as its dialect. Unlike the pool, that outlives `dispose`.
+# The engines whose pools `_ping_when_needed` has changed, each as its dialect. Unlike the pool, that outlives `dispose`.
 _pinged: WeakSet[Dialect] = WeakSet()
 
 
@@ -123,7 +123,8 @@ class EnginePool(Pool):
     async def acquire(self) -> Connection:
         return CoreConnection(await resolve(self._engine.connect()), is_borrowed=True)
 
-    def ping_when_needed(self) -> None:
+    def _ping_when_needed(self) -> None:
+        """Makes the pool replace a closed connection before it lends it out, while `needs_ping` asks for that."""
         pool, dialect = self._engine.pool, self._engine.dialect
 
         def ping(connection: Any, record: Any, _: object) -> None:
@@ -147,6 +148,7 @@ class EnginePool(Pool):
         engine: Any = Engine(self._engine.pool.recreate(), self._engine.dialect, self._engine.url)
         if self.is_async:
             engine = self._engine.__class__(engine)
+        self._ping_when_needed()
 
         async def connect() -> Connection:
             connection = await resolve(engine.connect())
@@ -177,9 +179,6 @@ class SessionPool(Pool):
 
     async def acquire(self) -> Connection:
         return OrmSession(self._create_session())
-
-    def ping_when_needed(self) -> None:
-        EnginePool(self._create_session().bind).ping_when_needed()
 
     def separate(self) -> Pool:
         return EnginePool(self._create_session().bind).separate()
