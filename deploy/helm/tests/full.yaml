@@ -13,6 +13,7 @@ shutdown:
   timeoutSeconds: 120
 bindAddress: "[::]"
 config:
+  namespace: orders
   upstream: [http://orders-0:8000, http://orders-1:8000]
   max_inflight: 1000000
   max_buffer_size: 2147483648

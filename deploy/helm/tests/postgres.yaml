@@ -2,6 +2,7 @@
 store:
   existingSecret: oncekey-store
 config:
+  namespace: orders
   upstream: http://orders-headless:8000
   defaults:
     scope: [authorization]
