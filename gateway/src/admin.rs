@@ -7,9 +7,7 @@
 //! # Access control
 //!
 //! [`Access`] is checked before any handler runs. There are two optional tokens, read-only and
-//! read-write. If neither is set, a loopback listener accepts local programs but not other sites'
-//! web pages, and any other listener serves only health checks and metrics. A reverse proxy in
-//! front of a loopback listener therefore needs a token.
+//! read-write. If neither is set, the listener serves only health checks and metrics.
 //!
 //! The dashboard at `/` is an ordinary API client. Its static files contain no data and are served
 //! without a token. They include a copy of the chart library uPlot, under the MIT license.

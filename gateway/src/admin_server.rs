@@ -1,5 +1,6 @@
 //! The admin listener, and its connection to the engine and the layer.
 
+use std::io::{IsTerminal, Write, stdout};
 use std::sync::Arc;
 
 use axum::Router;
@@ -13,8 +14,8 @@ use tokio::sync::watch;
 
 use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
 use crate::admin::{
-    Access, AdminOptions, KnownSources, Monitor, NodeHandle, Readiness, Tokens, install_metrics, publish_build,
-    publish_reload, router,
+    Access, AdminOptions, AdminToken, KnownSources, Monitor, NodeHandle, Readiness, Tokens, install_metrics,
+    publish_build, publish_reload, router,
 };
 use crate::config::Settings;
 use crate::error::Error;
@@ -25,8 +26,8 @@ pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The running admin listener.
 pub(crate) struct AdminServer {
-    /// Whether the address is a loopback address, which affects the access policy.
-    pub(crate) loopback: bool,
+    /// The token that applies while none is configured.
+    pub(crate) generated: Option<AdminToken>,
     pub(crate) access: watch::Sender<Access>,
     pub(crate) sources: watch::Sender<KnownSources>,
     pub(crate) readiness: watch::Sender<Readiness>,
@@ -48,12 +49,23 @@ impl AdminServer {
         let metrics = install_metrics().map_err(Error::failed)?;
         publish_build(VERSION);
         publish_reload(true);
-        let loopback = listener.local_addr().map_err(Error::failed)?.ip().is_loopback();
-        let access = watch::Sender::new(admin_access(tokens, loopback)?);
+        let address = listener.local_addr().map_err(Error::failed)?;
+        let mut generated = None;
+        if tokens.read_write.is_none() && tokens.read_only.is_none() {
+            // Print a token only to a terminal. Any other output may end up in a log.
+            if address.ip().is_loopback() && stdout().is_terminal() {
+                let token = random_token()?;
+                writeln!(stdout(), "dashboard: http://{address}/#token={token}").map_err(Error::failed)?;
+                generated = AdminToken::new(&token).ok();
+            } else {
+                tracing::warn!("without `admin.token`, the admin listener serves health and metrics only");
+            }
+        }
+        let access = watch::Sender::new(admin_access(tokens, generated.as_ref())?);
         let router = watch::Sender::new(crate::admin::startup_router());
         background.spawn_graceful(|stop| crate::admin::serve(listener, router.subscribe(), stop));
         let (sources, readiness) = (watch::Sender::new(sources), watch::Sender::new(Readiness::Starting));
-        Ok(Self { loopback, access, sources, readiness, router, metrics, background })
+        Ok(Self { generated, access, sources, readiness, router, metrics, background })
     }
 
     /// Starts serving metrics, the admin API and the dashboard. See [`AdminOptions::has_proxy`].
@@ -86,10 +98,20 @@ impl AdminServer {
     }
 }
 
-/// Builds the admin API's access policy. Fails if the two tokens are equal.
-pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Error> {
+/// Builds the admin API's access policy, with the `generated` token if none is configured. Fails if the two tokens are equal.
+pub(crate) fn admin_access(mut tokens: Tokens, generated: Option<&AdminToken>) -> Result<Access, Error> {
+    if tokens.read_write.is_none() && tokens.read_only.is_none() {
+        tokens.read_write = generated.cloned();
+    }
     let to_error = |error| Error::usage(format_args!("admin.read_token: {error}"));
-    Access::new(tokens, loopback).map_err(to_error)
+    Access::new(tokens).map_err(to_error)
+}
+
+/// Generates an admin token for this process.
+pub(crate) fn random_token() -> Result<String, Error> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(Error::failed)?;
+    Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }
 
 struct RunningNode {

@@ -105,17 +105,19 @@ fn check_admin_tokens(config: &Config, report: &mut Report) {
     };
     let loopback = config.settings.admin_listen.ip().is_loopback();
     let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
-    if let Err(error) = admin_access(tokens, loopback) {
+    if let Err(error) = admin_access(tokens, None) {
         return report.fail("admin token", error, "use different values for admin.token and admin.read_token");
     }
     match (has_write, has_read) {
         (true, true) => report.ok("admin token", "both tokens are readable"),
         (true, false) => report.ok("admin token", "the token is readable"),
         (false, true) => report.ok("admin token", "only admin.read_token is set; the admin API is read-only"),
-        (false, false) if loopback => report.ok("admin token", "not set; the listener is on a loopback address"),
+        (false, false) if loopback => {
+            report.ok("admin token", "not set; `serve` prints a temporary one if it runs in a terminal")
+        }
         (false, false) => {
             let found = "not set; the listener serves health and metrics only";
-            report.warn("admin token", found, Some("set admin.token to use the admin API from other machines"));
+            report.warn("admin token", found, Some("set admin.token to use the dashboard and the admin API"));
         }
     }
 }

@@ -104,8 +104,10 @@ impl GuaranteeMonitor {
         }
     }
 
-    fn update(&self, guarantee: Guarantee) {
+    fn update(&self, mut guarantee: Guarantee) {
         let mut inputs = self.inputs.lock();
+        // Forget the losses that have appeared since the start. They would block a reload, which may revoke a token.
+        guarantee.losses.retain(|loss| inputs.guarantee.losses.contains(loss));
         let (before, now) = (inputs.guarantee.level, guarantee.level);
         if now < before {
             let shortfalls = guarantee.limits.join(" ");
@@ -158,9 +160,17 @@ pub(crate) fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Gua
 }
 
 /// Fails on the first route whose `min_guarantee` the store does not meet. Validation has already
-/// rejected a level that the route's own settings rule out.
+/// rejected a level that the route's own settings rule out. A route without that setting refuses a store that is
+/// observed to lose records.
 pub(crate) fn check_requirements(routes: &[RouteConfig], store: &Guarantee) -> Result<(), Error> {
     for RouteConfig { route, min_guarantee, .. } in routes.iter().filter(|config| !config.route.is_shadow()) {
+        if min_guarantee.is_none() && !store.losses.is_empty() {
+            return Err(Error::usage(format_args!(
+                "the store can lose records, and retries would then execute again: {}. Change that, or accept it with \
+                 min_guarantee = \"best_effort\" in [defaults] (ONCEKEY_MIN_GUARANTEE)",
+                store.losses.join("; ")
+            )));
+        }
         if let Some(required) = min_guarantee.filter(|required| route_level(route, store.level) < *required) {
             let (route, level, limits) = (route.name(), store.level, store.limits.join(" "));
             return Err(Error::usage(format_args!(

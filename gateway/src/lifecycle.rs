@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::admin::{Access, Readiness, publish_reload};
+use crate::admin::{Readiness, publish_reload};
 use crate::admin_server::{AdminServer, VERSION, admin_access};
 use crate::config::{Config, RouteConfig, Settings, StoreUrl};
 use crate::error::Error;
@@ -127,9 +127,6 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
     let listener = bind("admin.listen", *admin_listen).await?;
     let address = listener.local_addr().map_err(Error::failed)?;
     let admin = AdminServer::start(listener, tokens, config.known_sources(), Background::default())?;
-    if matches!(*admin.access.borrow(), Access::HealthOnly) {
-        tracing::warn!("without `admin.token`, a non-loopback address serves health and metrics only");
-    }
     let has_failed = ShutdownSignal::default();
     let start = Box::pin(NodeParts::start(&config.settings, &[], keys, admin, &has_failed));
     let Some(node) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
@@ -267,7 +264,7 @@ impl Gateway {
             Credentials::load(&config).map(|credentials| (config, needs_restart, credentials))
         });
         let (config, needs_restart, credentials) = read_files.await.map_err(Error::failed)??;
-        let access = admin_access(credentials.admin_tokens, admin.loopback)?;
+        let access = admin_access(credentials.admin_tokens, admin.generated.as_ref())?;
         let verifier = jwt::verifier(&config.settings, self.verifier.as_ref(), &admin.background, JWKS_TIMEOUT).await?;
         let handler = self.factory.build(&config, verifier.as_ref(), &credentials.tls)?;
         guarantees.set_routes(&config.routes)?;

@@ -5,8 +5,7 @@ use std::net::IpAddr;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
-use http::uri::Authority;
+use http::header::{AUTHORIZATION, HeaderName, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use oncekey_store::Operator;
 use sha2::{Digest, Sha256};
@@ -48,7 +47,7 @@ impl std::fmt::Debug for AdminToken {
     }
 }
 
-/// The configured tokens. If neither is set, a loopback listener requires no authentication.
+/// The configured tokens. If neither is set, only health checks and metrics are served.
 #[derive(Clone, Debug, Default)]
 pub struct Tokens {
     /// Grants read and write access.
@@ -65,7 +64,7 @@ pub struct IdenticalTokensError;
 /// The authorized caller. Added to the request extensions and recorded in the audit log.
 #[derive(Clone)]
 pub(crate) struct Caller {
-    /// `read_token`, `token`, or `local` for read-write access over loopback without a token.
+    /// `read_token` or `token`.
     pub(crate) role: &'static str,
     /// The peer address. Behind a proxy, this is the proxy's address.
     address: Option<IpAddr>,
@@ -83,20 +82,16 @@ impl Caller {
 pub enum Access {
     /// API requests need a token in `Authorization: Bearer`. Changes need the read-write token.
     Tokens(Tokens),
-    /// Local programs have full access. Other sites' web pages are blocked by checking `Host`
-    /// (against DNS rebinding) and `Origin`, and by requiring a `Content-Type` that triggers a CORS
-    /// preflight.
-    Loopback,
-    /// Only health checks and metrics are served, because the listener is remotely reachable and
-    /// has no token.
+    /// Only health checks and metrics are served, because there is no token. Loopback is no exception: the API
+    /// behind the gateway may fetch a URL that a client names.
     HealthOnly,
 }
 
 impl Access {
     /// Selects the policy for a listener. Fails if the two tokens are equal.
-    pub fn new(tokens: Tokens, loopback: bool) -> Result<Self, IdenticalTokensError> {
+    pub fn new(tokens: Tokens) -> Result<Self, IdenticalTokensError> {
         match (&tokens.read_write, &tokens.read_only) {
-            (None, None) => Ok(if loopback { Self::Loopback } else { Self::HealthOnly }),
+            (None, None) => Ok(Self::HealthOnly),
             (Some(read_write), Some(read_only)) if read_write.0 == read_only.0 => Err(IdenticalTokensError),
             _ => Ok(Self::Tokens(tokens)),
         }
@@ -105,15 +100,15 @@ impl Access {
     /// Authorizes a request and returns its role, or `None` for a public route.
     fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<Option<&'static str>, ApiError> {
         match (self, path) {
-            // Health checks expose nothing sensitive. `Host` is not checked because probes often omit it.
-            (_, "/healthz" | "/readyz") | (Self::Tokens(_) | Self::HealthOnly, "/metrics") => Ok(None),
+            // Health checks and metrics expose no key, scope or response.
+            (_, "/healthz" | "/readyz" | "/metrics") => Ok(None),
             // The dashboard's static files contain no data.
             (Self::Tokens(_), _) if dashboard::is_asset(path) => Ok(None),
             (Self::Tokens(tokens), _) => check_tokens(tokens, method, headers).map(Some),
-            (Self::Loopback, _) => check_local(method, headers).map(|()| Some("local")),
             (Self::HealthOnly, _) => Err(forbidden(
                 "Without a token, this address serves only /healthz, /readyz and /metrics; set admin.token \
-                 (ONCEKEY_ADMIN_TOKEN), or set admin.listen to a loopback address.",
+                 (ONCEKEY_ADMIN_TOKEN), or start oncekey in a terminal on a loopback address and open the link that it \
+                 prints.",
             )),
         }
     }
@@ -166,50 +161,8 @@ fn bearer_token(value: &[u8]) -> Option<&[u8]> {
     prefix.eq_ignore_ascii_case(PREFIX).then(|| token.trim_ascii())
 }
 
-fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
-    let host = single_header(headers, &HOST).and_then(|host| host.to_str().ok()).filter(|host| is_loopback(host));
-    let Some(host) = host else {
-        return Err(forbidden("The Host header must be 127.0.0.1, [::1] or localhost unless admin.token is set."));
-    };
-    if headers.contains_key(ORIGIN)
-        && !single_header(headers, &ORIGIN).is_some_and(|origin| is_same_origin(origin, host))
-    {
-        return Err(forbidden("Cross-origin requests require admin.token."));
-    }
-    if !method.is_safe() && !single_header(headers, &CONTENT_TYPE).is_some_and(is_json) {
-        return Err(ApiError::new(
-            StatusCode::UNSUPPORTED_MEDIA_TYPE,
-            "Without admin.token, every change requires `Content-Type: application/json`, even if it has no body.",
-        ));
-    }
-    Ok(())
-}
-
 /// Returns a header that occurs exactly once. Intermediaries may disagree on which of several values applies.
 fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a HeaderValue> {
     let mut values = headers.get_all(name).iter();
     values.next().filter(|_| values.next().is_none())
-}
-
-/// Returns whether a `Host` value names this machine. The port is ignored so that port forwarding
-/// works.
-fn is_loopback(host: &str) -> bool {
-    let Ok(authority) = host.parse::<Authority>() else { return false };
-    // `Authority::host` drops user information, so `evil.example@localhost` would otherwise pass.
-    if host.contains('@') {
-        return false;
-    }
-    let name = authority.host();
-    let address = name.trim_start_matches('[').trim_end_matches(']');
-    name.eq_ignore_ascii_case("localhost") || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
-}
-
-fn is_same_origin(origin: &HeaderValue, host: &str) -> bool {
-    let origin = origin.to_str().unwrap_or_default();
-    origin.strip_prefix("http://").is_some_and(|authority| authority.eq_ignore_ascii_case(host))
-}
-
-fn is_json(value: &HeaderValue) -> bool {
-    let media_type = value.as_bytes().split(|byte| *byte == b';').next().unwrap_or_default();
-    media_type.trim_ascii().eq_ignore_ascii_case(b"application/json")
 }

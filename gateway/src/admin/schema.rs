@@ -22,7 +22,7 @@ string_enum!(RecordState, oncekey_store::State::ALL.map(oncekey_store::State::na
 string_enum!(StatusClass, ["5xx"]);
 string_enum!(AuditAction, ["resolve", "purge", "sweep"]);
 string_enum!(AuditSource, ["api", "cli", "sql"]);
-string_enum!(CallerRole, ["read_token", "token", "local"]);
+string_enum!(CallerRole, ["read_token", "token"]);
 string_enum!(
     EventKind,
     ["claimed", "accepted", "attempted", "completed", "failed", "unknown", "resolved", "purged", "replayed"]

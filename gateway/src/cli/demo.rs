@@ -12,6 +12,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::admin_server::random_token;
 use crate::cli::arguments::DemoArguments;
 use crate::cli::console::Console;
 use crate::config::{Environment, Flag, Purpose, Sources, load_str};
@@ -39,16 +40,14 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
     let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
     // A short wait lets a duplicate of a slow order show the in-progress response.
     let wait = ("ONCEKEY_DUPLICATE_WAIT", "1s");
-    // The gateway serves the dashboard beyond loopback only if it has a token.
-    let token = if admin.is_loopback { None } else { Some(random_token()?) };
-    let environment = match &token {
-        Some(token) => Environment::from([wait, ("ONCEKEY_ADMIN_TOKEN", token.as_str())]),
-        None => Environment::from([wait]),
-    };
+    let token = random_token()?;
+    // The demo's orders do not outlive it, so it can run on any file system.
+    let any_store = ("ONCEKEY_MIN_GUARANTEE", "best_effort");
+    let environment = Environment::from([wait, any_store, ("ONCEKEY_ADMIN_TOKEN", token.as_str())]);
     let sources = Sources { file: None, flags: addresses.flags(), environment, purpose: Purpose::Serve };
     let settings = [if arguments.traffic { traffic::CONFIG } else { DEFAULT_ROUTE }, PAYMENT_ROUTE].concat();
     let config = load_str("built-in configuration", &settings, &sources)?;
-    console.print(&addresses.banner(&fresh_key()?, token.as_deref(), arguments.traffic))?;
+    console.print(&addresses.banner(&fresh_key()?, &token, arguments.traffic))?;
 
     let tasks = TaskTracker::new();
     let stop = CancellationToken::new();
@@ -89,12 +88,6 @@ fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: Cancellatio
     Ok(())
 }
 
-fn random_token() -> Result<String, Error> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(Error::failed)?;
-    Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
-}
-
 /// Generates a new key for each run, because records outlive the demo but orders do not.
 fn fresh_key() -> Result<String, Error> {
     let suffix = getrandom::u32().map_err(Error::failed)? & 0xffff;
@@ -105,7 +98,6 @@ struct BoundListener {
     listener: TcpListener,
     /// The address at which local clients reach the listener.
     address: SocketAddr,
-    is_loopback: bool,
 }
 
 /// Listens on the requested address. Without one, it tries `default_port` and then a free port.
@@ -124,7 +116,7 @@ async fn listen(name: &str, requested: Option<SocketAddr>, default_port: u16) ->
         }
     };
     let bound = listener.local_addr().map_err(Error::failed)?;
-    Ok(BoundListener { listener, address: local_address(bound), is_loopback: bound.ip().is_loopback() })
+    Ok(BoundListener { listener, address: local_address(bound) })
 }
 
 struct Addresses {
@@ -147,9 +139,8 @@ impl Addresses {
         ]
     }
 
-    fn banner(&self, key: &str, token: Option<&str>, has_traffic: bool) -> String {
+    fn banner(&self, key: &str, token: &str, has_traffic: bool) -> String {
         let Self { proxy, api, admin } = self;
-        let token = token.map(|token| format!("   (sign in with the token {token})")).unwrap_or_default();
         let traffic = if has_traffic {
             "\n  traffic         about 10 requests per second; records expire after 10 minutes"
         } else {
@@ -164,7 +155,7 @@ impl Addresses {
             r#"oncekey demo
   gateway         http://{proxy}
   orders API      http://{api}   (upstream, not idempotent)
-  dashboard       http://{admin}{token}
+  dashboard       http://{admin}/#token={token}
   store           ./oncekey-demo.db{traffic}
 
 Send this request twice. The order is created only once:

@@ -114,15 +114,12 @@ impl Validator<'_> {
     }
 
     fn check_addresses(&mut self) {
-        let Settings { listen, admin_listen, upstream, admin_token, admin_read_token, .. } = self.top;
+        let Settings { listen, admin_listen, upstream, .. } = self.top;
         if listen.port() != 0 && listen.port() == admin_listen.port() && overlaps(listen.ip(), admin_listen.ip()) {
             self.error("admin.listen", format!("{admin_listen} conflicts with `listen`"));
         }
         if upstream.iter().any(|url| is_own_listener(*listen, url)) {
             self.error("upstream", "points to the gateway's own `listen` address, which would cause a loop");
-        }
-        if admin_token.is_none() && admin_read_token.is_none() && !admin_listen.ip().is_loopback() {
-            self.warn("admin.listen", "without `admin.token`, a non-loopback address serves health and metrics only");
         }
     }
 

@@ -6,10 +6,11 @@ const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
 
 const [url, responseBody, screenshot] = process.argv.slice(2);
+const headers = { Authorization: `Bearer ${url.split("#token=")[1]}` };
 const visibleText = async (locator) => (await locator.innerText()).replace(/\s+/g, " ").trim();
 
 async function warnsOfLowerDurability(page) {
-  const json = await (await page.request.get(new URL("/api/v1/status", url).href)).json();
+  const json = await (await page.request.get(new URL("/api/v1/status", url).href, { headers })).json();
   await page.route(({ pathname }) => pathname === "/api/v1/status", (route) => route.fulfill({ json }));
   for (const [level, label] of [["at_most_once_until_failover", /^a failover may lose records$/], ["best_effort", /^may lose records$/]]) {
     json.guarantee.state = level;

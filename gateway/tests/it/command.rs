@@ -1,7 +1,9 @@
 //! Runs the `oncekey` binary and reads its output.
 
+use std::net::SocketAddr;
 use std::process::{Command, Output};
 
+use oncekey_testkit::TestRequest;
 use serde_json::Value;
 
 /// The exit code for invalid arguments or configuration.
@@ -12,6 +14,22 @@ pub(crate) const EXIT_UNAVAILABLE: i32 = 69;
 
 /// The variable for the scope that `TestRequest::scope` sends.
 pub(crate) const SCOPE: (&str, &str) = ("ONCEKEY_SCOPE", "header:X-Account-Id");
+
+/// The variable for the admin token that [`authorized`] sends.
+pub(crate) const ADMIN_TOKEN: (&str, &str) = ("ONCEKEY_ADMIN_TOKEN", "token-of-the-tests");
+
+/// The variable that accepts the tests' stores, which mostly do not flush their writes to a disk.
+pub(crate) const ANY_STORE: (&str, &str) = ("ONCEKEY_MIN_GUARANTEE", "best_effort");
+
+/// Returns a copy of a request that has [`ADMIN_TOKEN`].
+pub(crate) fn authorized(request: &TestRequest) -> TestRequest {
+    request.clone().header("authorization", &format!("Bearer {}", ADMIN_TOKEN.1))
+}
+
+/// Returns the link that opens a dashboard with [`ADMIN_TOKEN`].
+pub(crate) fn dashboard_link(admin: SocketAddr) -> String {
+    format!("http://{admin}/#token={}", ADMIN_TOKEN.1)
+}
 
 /// Returns a command for the `oncekey` binary with an empty environment.
 pub(crate) fn oncekey() -> Command {

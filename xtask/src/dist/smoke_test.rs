@@ -59,6 +59,8 @@ pub(super) fn run(installation: &Installation<'_>) -> Result {
         // A host name shows that name resolution works.
         ("ONCEKEY_UPSTREAM", format!("http://localhost:{}", api.port())),
         ("ONCEKEY_SCOPE", "header:X-Account-Id".to_owned()),
+        // The store is in a temporary directory, or in a container without a volume.
+        ("ONCEKEY_MIN_GUARANTEE", "best_effort".to_owned()),
     ];
     let is_healthy = || read(&mut (installation.health_check)(&environment)).is_ok();
     if is_healthy() {

@@ -27,9 +27,15 @@ pub(crate) fn read(connection: &Connection, path: &Path) -> Result<Guarantee, Er
 /// Returns the guarantee that a store at `path` would have, without creating or opening the file.
 pub fn expected_guarantee(path: &Path) -> Guarantee {
     let mut guarantee = Guarantee::default();
-    if let Some(file_system) = describe_if_non_durable(path) {
-        guarantee
-            .limit(GuaranteeLevel::BestEffort, format!("the database file {} is on {file_system}", path.display()));
+    let reason = |file_system| format!("the database file {} is on {file_system}", path.display());
+    // A file that does not exist yet will be on the file system of its directory.
+    match file_system_type(path).or_else(|| file_system_type(&path.with_file_name("."))) {
+        None => guarantee.limit_unless_assumed(GuaranteeLevel::BestEffort, &reason("an unidentified file system")),
+        Some(magic) => {
+            if let Some((_, name)) = NON_DURABLE.iter().find(|(known, _)| *known == magic) {
+                guarantee.limit(GuaranteeLevel::BestEffort, reason(name));
+            }
+        }
     }
     guarantee
 }
@@ -57,15 +63,6 @@ const NON_DURABLE: [(u32, &str); 19] = [
     (0x6573_5546, "FUSE, whose durability is unknown"),
 ];
 
-/// Describes the file system of `file` if it is not durable or cannot be identified.
-fn describe_if_non_durable(file: &Path) -> Option<String> {
-    // A file that does not exist yet will be on the file system of its directory.
-    file_system_type(file).or_else(|| file_system_type(&file.with_file_name("."))).map_or_else(
-        || Some("an unidentified file system".to_owned()),
-        |magic| NON_DURABLE.iter().find(|(known, _)| *known == magic).map(|(_, name)| (*name).to_owned()),
-    )
-}
-
 #[cfg(target_os = "linux")]
 fn file_system_type(file: &Path) -> Option<u32> {
     let stats = rustix::fs::statfs(file).ok()?;
@@ -74,7 +71,6 @@ fn file_system_type(file: &Path) -> Option<u32> {
     Some(stats.f_type as u32)
 }
 
-/// An unidentified file system counts as not durable.
 #[cfg(not(target_os = "linux"))]
 fn file_system_type(_file: &Path) -> Option<u32> {
     None

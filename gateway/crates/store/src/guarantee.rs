@@ -52,6 +52,9 @@ pub struct Guarantee {
     pub level: GuaranteeLevel,
     /// One sentence for each reason that the level is below `at_most_once`.
     pub limits: Vec<String>,
+    /// The limits that were observed to make a restart or an eviction lose records. Unless this is empty, the gateway
+    /// and the layer need the user's consent to start.
+    pub losses: Vec<String>,
     /// Whether [`assume`](Self::assume) changed the level.
     pub is_assumed: bool,
     /// The level if everything that cannot be observed is safe.
@@ -63,7 +66,8 @@ impl Default for Guarantee {
     /// Returns `at_most_once`, which a store then lowers for each risk that it finds.
     fn default() -> Self {
         let level = GuaranteeLevel::AtMostOnce;
-        Self { level, limits: Vec::new(), is_assumed: false, best_case: level, observed_limits: Vec::new() }
+        let [limits, losses, observed_limits] = Default::default();
+        Self { level, limits, losses, is_assumed: false, best_case: level, observed_limits }
     }
 }
 
@@ -74,6 +78,9 @@ impl Guarantee {
         self.level = self.level.min(level);
         self.best_case = self.best_case.min(level);
         add_once(&mut self.limits, reason.clone());
+        if level == GuaranteeLevel::BestEffort {
+            add_once(&mut self.losses, reason.clone());
+        }
         add_once(&mut self.observed_limits, reason);
     }
 

@@ -66,6 +66,7 @@ impl Oncekey {
             max_buffer_size: DEFAULT_MAX_BUFFER_SIZE,
             shutdown_timeout: DEFAULT_SHUTDOWN_TIMEOUT,
             cors: None,
+            accepts_best_effort: false,
             operations_path: operations::DEFAULT_PATH.to_owned(),
         }
     }
@@ -147,6 +148,7 @@ pub struct OncekeyBuilder {
     max_buffer_size: u64,
     shutdown_timeout: Duration,
     cors: Option<Cors>,
+    accepts_best_effort: bool,
     operations_path: String,
 }
 
@@ -203,6 +205,12 @@ impl OncekeyBuilder {
         Self { operations_path: path.into(), ..self }
     }
 
+    /// Accepts a store whose settings make a restart or an eviction lose records, such as Redis without
+    /// `appendfsync always`. Retries then execute again. This is the gateway's `min_guarantee = "best_effort"`.
+    pub fn accept_best_effort(self) -> Self {
+        Self { accepts_best_effort: true, ..self }
+    }
+
     /// Validates the configuration, registers this process with the store and starts the
     /// background tasks. See [`BuildError`] for the possible failures.
     ///
@@ -219,6 +227,12 @@ impl OncekeyBuilder {
         }
         if !operations::is_valid_path(&self.operations_path) {
             return Err(BuildError::OperationsPath(self.operations_path));
+        }
+        if !self.accepts_best_effort && !routes.iter().all(Route::is_shadow) {
+            let losses = self.store.guarantee().await?.losses;
+            if !losses.is_empty() {
+                return Err(BuildError::BestEffort(losses.join("; ")));
+            }
         }
 
         let engine = Engine::start(self.store, Arc::new(SystemClock), self.settings).await?;
@@ -253,6 +267,11 @@ pub enum BuildError {
     /// The value of [`OncekeyBuilder::operations_path`] is invalid.
     #[error("invalid operations path {0:?}; use an ASCII path that starts with `/` and does not end with `/`")]
     OperationsPath(String),
+    /// The store's settings lose records, and [`OncekeyBuilder::accept_best_effort`] was not called.
+    #[error(
+        "the store can lose records, and retries would then execute again: {0}. Change that, or call `accept_best_effort`"
+    )]
+    BestEffort(String),
     /// The store is unavailable or misconfigured.
     #[error(transparent)]
     Store(#[from] StoreError),

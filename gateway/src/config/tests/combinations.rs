@@ -210,11 +210,6 @@ fn risky_settings_produce_warnings() {
             "oncekey.toml:1:9: store: memory: loses all records on exit; a retry after a restart executes again",
         ),
         (
-            "[admin]\nlisten = \"0.0.0.0:9464\"",
-            "oncekey.toml:2:10: admin.listen: without `admin.token`, a non-loopback address serves health and \
-             metrics only",
-        ),
-        (
             "max_buffer_size = \"1MiB\"\n[[route]]\nmax_request_size = \"2MiB\"",
             "oncekey.toml:3:20: route.max_request_size: larger than `max_buffer_size`: a single body can exceed \
              that memory limit",

@@ -1,10 +1,10 @@
-//! Access control for every route and listener type.
+//! Access control for every route.
 
 use axum::body::Body;
 use http::{Method, Request};
 use oncekey_gateway::admin::{Access, AdminToken, IdenticalTokensError, Tokens};
 
-use crate::admin::fixture::{Fixture, fixture, fixture_with, send_request};
+use crate::admin::fixture::{Fixture, fixture_with, send_request};
 
 const ID: &str = "00000000-0000-8000-8000-000000000000";
 
@@ -53,79 +53,22 @@ async fn assert_denials(fixture: &Fixture, headers: &[Header], denial: impl Fn(R
         }
         let request = request.body(Body::from(r#"{"as":"failed"}"#)).unwrap();
         let status = send_request(&fixture.router, request).await.status;
-        let actual_denial = matches!(status, 401 | 403 | 415).then_some(status);
+        let actual_denial = matches!(status, 401 | 403).then_some(status);
         assert_eq!(actual_denial, denial(kind), "{method} {path} {headers:?}");
     }
 }
 
 type Header = (&'static str, &'static str);
 
-fn read_write_access(secret: &str, loopback: bool) -> Access {
-    Access::new(Tokens { read_write: Some(AdminToken::new(secret).unwrap()), read_only: None }, loopback).unwrap()
+fn read_write_access(secret: &str) -> Access {
+    Access::new(Tokens { read_write: Some(AdminToken::new(secret).unwrap()), read_only: None }).unwrap()
 }
 
 const JSON: Header = ("content-type", "application/json");
 
 #[tokio::test]
-async fn loopback_allows_local_programs_and_blocks_web_pages() {
-    let fixture = fixture().await;
-    let host = ("host", "127.0.0.1:9464");
-    let allowed = [
-        vec![host, JSON],
-        vec![host, ("content-type", "Application/JSON; charset=utf-8")],
-        vec![("host", "127.0.0.1"), JSON],
-        vec![("host", "127.8.9.1:1"), JSON],
-        vec![("host", "localhost:9464"), JSON],
-        vec![("host", "LocalHost"), JSON],
-        vec![("host", "[::1]:9464"), JSON],
-        vec![host, ("origin", "http://127.0.0.1:9464"), JSON],
-    ];
-    for headers in allowed {
-        assert_denials(&fixture, &headers, |_| None).await;
-    }
-
-    let forbidden = [
-        // DNS rebinding and hosts that only resemble loopback.
-        vec![JSON],
-        vec![("host", ""), JSON],
-        vec![("host", "evil.example"), JSON],
-        vec![("host", "127.0.0.1.evil.example:9464"), JSON],
-        vec![("host", "localhost.evil.example"), JSON],
-        vec![("host", "localhost@evil.example"), JSON],
-        vec![("host", "evil@localhost"), JSON],
-        vec![("host", "192.168.0.1:9464"), JSON],
-        vec![("host", "0.0.0.0:9464"), JSON],
-        vec![("host", "[::2]:9464"), JSON],
-        vec![host, ("host", "evil.example"), JSON],
-        // Other origins, including local ones.
-        vec![host, ("origin", "http://evil.example"), JSON],
-        vec![host, ("origin", "null"), JSON],
-        vec![host, ("origin", ""), JSON],
-        vec![host, ("origin", "http://127.0.0.1:3000"), JSON],
-        vec![host, ("origin", "https://127.0.0.1:9464"), JSON],
-        vec![host, ("origin", "http://localhost:9464"), JSON],
-        vec![host, ("origin", "http://127.0.0.1:9464"), ("origin", "http://evil.example"), JSON],
-    ];
-    for headers in forbidden {
-        assert_denials(&fixture, &headers, |kind| (kind != RouteKind::Health).then_some(403)).await;
-    }
-
-    // A page can send these content types without a CORS preflight, so they must not allow writes.
-    let not_json = [
-        vec![host],
-        vec![host, ("content-type", "text/plain")],
-        vec![host, ("content-type", "text/plain; application/json")],
-        vec![host, ("content-type", "application/jsonp")],
-        vec![host, JSON, ("content-type", "text/plain")],
-    ];
-    for headers in not_json {
-        assert_denials(&fixture, &headers, |kind| (kind == RouteKind::Write).then_some(415)).await;
-    }
-}
-
-#[tokio::test]
 async fn api_requires_configured_token() {
-    let fixture = fixture_with(read_write_access("s3cret\n", true)).await;
+    let fixture = fixture_with(read_write_access("s3cret\n")).await;
     let accepted = [
         vec![("authorization", "Bearer s3cret")],
         vec![("authorization", "bearer  s3cret ")],
@@ -156,7 +99,7 @@ async fn api_requires_configured_token() {
 
 #[tokio::test]
 async fn unauthorized_response_has_bearer_challenge() {
-    let fixture = fixture_with(read_write_access("s3cret", false)).await;
+    let fixture = fixture_with(read_write_access("s3cret")).await;
     let response = fixture.get("/api/v1/records").await;
     assert_eq!(response.status, 401);
     assert_eq!(response.headers["www-authenticate"], "Bearer realm=\"oncekey admin\"");
@@ -164,8 +107,8 @@ async fn unauthorized_response_has_bearer_challenge() {
 }
 
 #[tokio::test]
-async fn remote_listener_without_token_serves_only_health_and_metrics() {
-    let fixture = fixture_with(Access::new(Tokens::default(), false).unwrap()).await;
+async fn listener_without_token_serves_only_health_and_metrics() {
+    let fixture = fixture_with(Access::new(Tokens::default()).unwrap()).await;
     for headers in [vec![], vec![("host", "127.0.0.1:9464"), JSON], vec![("authorization", "Bearer s3cret"), JSON]] {
         assert_denials(&fixture, &headers, |kind| {
             (!matches!(kind, RouteKind::Health | RouteKind::Metrics)).then_some(403)
@@ -180,14 +123,14 @@ fn token_must_be_nonempty_and_is_redacted() {
     assert!(AdminToken::new("").is_err());
     assert!(AdminToken::new(" \n").is_err());
     assert_eq!(
-        format!("{:?}", read_write_access("s3cret", true)),
+        format!("{:?}", read_write_access("s3cret")),
         "Tokens(Tokens { read_write: Some(AdminToken), read_only: None })"
     );
 }
 
 fn token_access(read_write: Option<&str>, read_only: Option<&str>) -> Result<Access, IdenticalTokensError> {
     let token = |secret: Option<&str>| secret.map(|secret| AdminToken::new(secret).unwrap());
-    Access::new(Tokens { read_write: token(read_write), read_only: token(read_only) }, true)
+    Access::new(Tokens { read_write: token(read_write), read_only: token(read_only) })
 }
 
 #[tokio::test]

@@ -32,18 +32,18 @@ async fn resolve_purge_and_sweep_are_audited() {
     }
     let at = "2025-11-30T10:53:20.000000Z";
     let sweep = json!({
-        "at": at, "action": "sweep", "operator": "local", "via": "api", "address": null, "reason": "disk",
+        "at": at, "action": "sweep", "operator": "token", "via": "api", "address": null, "reason": "disk",
         "id": null, "namespace": null, "scope": null, "scope_source": null, "key": null, "route": null,
         "before": null, "after": null, "response_status": null, "deleted": 0, "marked_unknown": 0,
     });
     let purge = json!({
-        "at": at, "action": "purge", "operator": "local", "via": "api", "address": null, "reason": "a test",
+        "at": at, "action": "purge", "operator": "token", "via": "api", "address": null, "reason": "a test",
         "id": second.to_string(), "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id",
         "key": "k-2", "route": "/orders",
         "before": "unknown", "after": null, "response_status": null, "deleted": null, "marked_unknown": null,
     });
     let resolve = json!({
-        "at": at, "action": "resolve", "operator": "local", "via": "api", "address": null, "reason": "in the ledger",
+        "at": at, "action": "resolve", "operator": "token", "via": "api", "address": null, "reason": "in the ledger",
         "id": first.to_string(), "namespace": "default", "scope": "acc-1", "scope_source": "header:X-Account-Id",
         "key": "k-1", "route": "/orders",
         "before": "unknown", "after": "completed", "response_status": 201, "deleted": null, "marked_unknown": null,
@@ -70,8 +70,7 @@ async fn entries_share_call_id_and_exclude_rejected_actions() {
 async fn entry_records_caller_role() {
     let token = |secret: &str| Some(AdminToken::new(secret).unwrap());
     let fixture =
-        fixture_with(Access::new(Tokens { read_write: token("s3cret"), read_only: token("read0nly") }, true).unwrap())
-            .await;
+        fixture_with(Access::new(Tokens { read_write: token("s3cret"), read_only: token("read0nly") }).unwrap()).await;
     let id = fixture.unknown("k-1").await;
     let purge = http::Request::builder().method(Method::DELETE).uri(format!("/api/v1/records/{id}"));
     let purge = purge.header("authorization", "Bearer s3cret").body(axum::body::Body::empty()).unwrap();

@@ -101,7 +101,7 @@ async fn saturated_api_does_not_block_health_check() {
 async fn stalled_body_times_out() {
     let router = fixture().await.router;
     let endless = Body::from_stream(futures_util::stream::pending::<std::io::Result<String>>());
-    let request = Request::post(format!("/api/v1/records/{ID}/resolve")).header("host", "localhost");
+    let request = Request::post(format!("/api/v1/records/{ID}/resolve")).header("authorization", "Bearer fixture");
     let request = request.header("content-type", "application/json").body(endless).unwrap();
     assert_eq!(send_request(&router, request).await.status, 503);
 }

@@ -14,7 +14,9 @@ use metrics_exporter_prometheus::PrometheusBuilder;
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, OperationId, Recipe, RecordedResponse};
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
-use oncekey_gateway::admin::{Access, AdminOptions, Endpoint, KnownSources, Monitor, NodeHandle, Readiness, router};
+use oncekey_gateway::admin::{
+    Access, AdminOptions, AdminToken, Endpoint, KnownSources, Monitor, NodeHandle, Readiness, Tokens, router,
+};
 use oncekey_store::record::{Lifetimes, Origin};
 use oncekey_store::{
     Cause, ClaimRequest, ClaimResult, Event, GuaranteeLevel, ManualClock, MemoryStore, Outcome, OwnerId, State, Store,
@@ -42,9 +44,9 @@ pub(crate) struct Fixture {
     pub(crate) router: Router,
 }
 
-/// Creates a fixture with loopback access and no token.
+/// Creates a fixture that accepts the token of [`Fixture::send`].
 pub(crate) async fn fixture() -> Fixture {
-    fixture_with(Access::Loopback).await
+    fixture_with(Access::Tokens(Tokens { read_write: AdminToken::new("fixture").ok(), read_only: None })).await
 }
 
 pub(crate) async fn fixture_with(access: Access) -> Fixture {
@@ -169,9 +171,9 @@ impl Fixture {
         self.send(Method::DELETE, &format!("/api/v1/records/{id}"), body).await
     }
 
-    /// Sends a request as a local program would.
+    /// Sends a request with the token that [`fixture`] accepts.
     pub(crate) async fn send(&self, method: Method, path: &str, body: &str) -> TestResponse {
-        let request = Request::builder().method(method).uri(path).header(header::HOST, "127.0.0.1:9464");
+        let request = Request::builder().method(method).uri(path).header(header::AUTHORIZATION, "Bearer fixture");
         let request = request.header(header::CONTENT_TYPE, "application/json").body(Body::from(body.to_owned()));
         send_request(&self.router, request.unwrap()).await
     }

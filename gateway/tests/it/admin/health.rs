@@ -117,7 +117,7 @@ async fn status_reports_component_states() {
     // `best_effort`.
     assert_eq!(status["guarantee"]["state"], "best_effort", "lowest effective level");
     assert_eq!(status["upstream"]["state"], "unseen");
-    assert_eq!(status["role"], "local");
+    assert_eq!(status["role"], "token");
     assert_eq!(status["namespace"], "default");
 }
 

@@ -62,7 +62,7 @@ async fn shows_resolution_before_second_attempt() {
     let history = history(&fixture, id).await;
     assert_eq!(events(&history), ["claimed", "resolved", "attempted"]);
     assert_eq!(history[1].at.as_deref(), Some("2025-11-30T10:53:25.000000Z"));
-    assert_eq!(history[1].detail, "Resolved from unknown as failed by local (api): not in the ledger");
+    assert_eq!(history[1].detail, "Resolved from unknown as failed by token (api): not in the ledger");
     assert!(history[2].detail.starts_with("Attempt 2 by node"), "{history:?}");
 }
 

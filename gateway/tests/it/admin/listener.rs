@@ -43,10 +43,11 @@ async fn exchange(stream: &mut TcpStream, request: &str) -> String {
 async fn authorizes_each_request_on_persistent_connection() {
     let mut server = start_server().await;
     let mut stream = TcpStream::connect(server.address).await.unwrap();
-    let allowed = exchange(&mut stream, "GET /api/v1/stats HTTP/1.1\r\nHost: localhost\r\n\r\n").await;
+    let allowed =
+        exchange(&mut stream, "GET /api/v1/stats HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer fixture\r\n\r\n").await;
     assert!(allowed.starts_with("HTTP/1.1 200"), "{allowed}");
-    let denied = exchange(&mut stream, "GET /api/v1/stats HTTP/1.1\r\nHost: evil.example\r\n\r\n").await;
-    assert!(denied.starts_with("HTTP/1.1 403"), "{denied}");
+    let denied = exchange(&mut stream, "GET /api/v1/stats HTTP/1.1\r\nHost: a\r\n\r\n").await;
+    assert!(denied.starts_with("HTTP/1.1 401"), "{denied}");
     let without_host = exchange(&mut stream, "GET /healthz HTTP/1.0\r\n\r\n").await;
     assert!(without_host.starts_with("HTTP/1.0 200"), "{without_host}");
     server.stop.send(()).unwrap();

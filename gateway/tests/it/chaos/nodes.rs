@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::history::{History, Seen};
 use super::stores::Store;
 use super::{RECOVERY_TIME, SETTLING_TIME, fault_duration};
+use crate::command::{ADMIN_TOKEN, ANY_STORE, SCOPE, authorized};
 use crate::exactly_once::Sql;
 use crate::exactly_once::application::{Example, SUPERVISOR};
 
@@ -222,7 +223,7 @@ impl Deployment {
         let have_ended = async || {
             let mut keys = Vec::new();
             for admin in self.nodes.iter().filter_map(|node| node.program.admin) {
-                let request = TestRequest::get("/api/v1/records?state=processing&limit=1000");
+                let request = authorized(&TestRequest::get("/api/v1/records?state=processing&limit=1000"));
                 // A node that is still starting does not answer in JSON.
                 let response = Client::new(admin).call(&request).await.ok().filter(|response| response.status == 200);
                 let listing = response.map(|response| response.json());
@@ -293,7 +294,7 @@ impl Node {
         std::fs::write(&file, format!("{}\n{settings}", own_settings.join("\n"))).expect("write file");
         let command = move || {
             let mut command = crate::command::oncekey();
-            command.arg("serve").arg("--config").arg(&file).envs([crate::command::SCOPE]);
+            command.arg("serve").arg("--config").arg(&file).envs([SCOPE, ADMIN_TOKEN, ANY_STORE]);
             command
         };
         Self { program: Program::start(command, address, Some(admin)), links }

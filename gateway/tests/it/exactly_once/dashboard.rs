@@ -9,7 +9,10 @@ use oncekey_testkit::{
 use super::application::Example;
 use super::sql_records::{END_LEASES, lease_call};
 use super::{Sql, order};
-use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, guide_block, oncekey, run, stdout};
+use crate::command::{
+    ADMIN_TOKEN, EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, authorized, dashboard_link, guide_block, oncekey, run,
+    stdout,
+};
 use crate::gateway::harness::{Gateway, keyed};
 use crate::server::{postgres_url, start_postgres};
 
@@ -24,7 +27,7 @@ impl Dashboard {
         let mut command = oncekey();
         command
             .args(["dashboard", "--store", store])
-            .env("ONCEKEY_NAMESPACE", "shop")
+            .envs([("ONCEKEY_NAMESPACE", "shop"), ADMIN_TOKEN])
             .envs(environment.iter().copied());
         command.args(["--admin", &format!("{host}:{}", address.port())]);
         let mut process = Process::start(&mut command).expect("start oncekey");
@@ -33,7 +36,7 @@ impl Dashboard {
     }
 
     async fn send(&self, request: TestRequest) -> TestResponse {
-        Client::new(self.address).call(&request).await.expect("response")
+        Client::new(self.address).call(&authorized(&request)).await.expect("response")
     }
 
     async fn wait_for_metric(&self, expected: &str) {
@@ -53,7 +56,7 @@ impl Dashboard {
     async fn run_in_browser(&self, script: &str, arguments: &[&str], screenshot: &str) {
         let mut browser = node().expect("Node.js is installed");
         browser.arg(format!("{}/tests/browser/{script}", env!("CARGO_MANIFEST_DIR")));
-        browser.arg(format!("http://{}", self.address)).args(arguments);
+        browser.arg(dashboard_link(self.address)).args(arguments);
         browser.arg(format!("{}/screenshots/{screenshot}.png", env!("CARGO_TARGET_TMPDIR")));
         let mut browser = Process::start(&mut browser).expect("start Node.js");
         let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
@@ -211,19 +214,10 @@ async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
 #[tokio::test]
 async fn keeps_the_access_rules_of_the_admin_listener() {
     let store = migrated(postgres_url().await);
-    let records = || TestRequest::get("/api/v1/records");
-    let local = Dashboard::start(&store, "127.0.0.1", &[]).await;
-    assert_eq!(local.send(records()).await.status, 200);
-    assert_eq!(local.send(records().header("host", "attacker.example")).await.status, 403);
-
-    let public = Dashboard::start(&store, "0.0.0.0", &[]).await;
-    assert_eq!(public.send(records()).await.status, 403);
-    assert_eq!(public.send(TestRequest::get("/metrics")).await.status, 200);
-    assert!(public.stop().await.contains("without `admin.token`"));
-
-    let protected = Dashboard::start(&store, "0.0.0.0", &[("ONCEKEY_ADMIN_TOKEN", "secret")]).await;
-    assert_eq!(protected.send(records()).await.status, 401);
-    assert_eq!(protected.send(records().header("authorization", "Bearer secret")).await.status, 200);
+    let dashboard = Dashboard::start(&store, "0.0.0.0", &[]).await;
+    let records = TestRequest::get("/api/v1/records");
+    assert_eq!(Client::new(dashboard.address).call(&records).await.expect("response").status, 401);
+    assert_eq!(dashboard.send(records).await.status, 200);
 }
 
 #[tokio::test]

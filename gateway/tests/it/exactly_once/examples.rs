@@ -9,6 +9,7 @@ use oncekey_testkit::{
 use super::application::{Application, Example};
 use super::{Sql, order};
 use crate::command::guide_block;
+use crate::command::{ADMIN_TOKEN, authorized};
 use crate::gateway::harness::{Gateway, assert_problem};
 use crate::server::postgres_url;
 
@@ -21,7 +22,11 @@ async fn with_script(arguments: &[&str], checks: impl AsyncFnOnce(&Client, &Clie
     {
         command.env(name, address.port().to_string());
     }
-    command.args(arguments).env("GATEWAY", env!("CARGO_BIN_EXE_oncekey")).env("PYTHON", python().expect("Python"));
+    command
+        .args(arguments)
+        .envs([ADMIN_TOKEN])
+        .env("GATEWAY", env!("CARGO_BIN_EXE_oncekey"))
+        .env("PYTHON", python().expect("Python"));
     command.envs(python_with_oncekey().expect("Python").get_envs().filter_map(|(name, value)| Some((name, value?))));
     let mut script = Process::start(command.env("PYTHONDONTWRITEBYTECODE", "1")).expect("start the script");
     let checks = async {
@@ -56,7 +61,7 @@ async fn one_command_starts_the_orders_api_behind_a_gateway() {
     with_script(&["--gateway"], async |client, admin| {
         check_endpoints(client).await;
         check_slow_order(client).await;
-        let stats = admin.call(&TestRequest::get("/api/v1/stats")).await.expect("response");
+        let stats = admin.call(&authorized(&TestRequest::get("/api/v1/stats"))).await.expect("response");
         assert_eq!(stats.json()["guarantee"], "exactly_once");
     })
     .await;

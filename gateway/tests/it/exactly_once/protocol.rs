@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio_postgres::error::SqlState;
 
 use super::Sql;
-use crate::command::{EXIT_USAGE, assert_failure, stdout};
+use crate::command::{ANY_STORE, EXIT_USAGE, assert_failure, stdout};
 use crate::gateway::harness::{Gateway, assert_problem, keyed, serve_to_exit};
 use crate::server::{self, RedisVariant, postgres_url};
 
@@ -360,7 +360,7 @@ async fn claim_is_visible_only_to_the_upstream() {
 async fn check_verifies_the_functions() {
     let fixture = Fixture::start(ROUTE).await;
     let upstream = fixture.upstream.url();
-    let check = || fixture.gateway.run_cli_with_env(&[("ONCEKEY_UPSTREAM", &upstream)], &["check"]);
+    let check = || fixture.gateway.run_cli_with_env(&[("ONCEKEY_UPSTREAM", &upstream), ANY_STORE], &["check"]);
     for (change, code, message) in [
         ("", 0, "installed; an application"),
         ("GRANT EXECUTE ON FUNCTION oncekey.complete TO PUBLIC", 0, "every role can call"),

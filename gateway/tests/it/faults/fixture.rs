@@ -18,6 +18,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use super::history::{History, SCOPE, Stats};
+use crate::command::{ADMIN_TOKEN, ANY_STORE, authorized};
 use crate::command::{run, stdout_json};
 use crate::server::{RedisVariant, postgres_url, redis};
 
@@ -97,6 +98,8 @@ impl Fixture {
         };
         builder
             .set("scope", "header:X-Account-Id")
+            .set("admin_token", ADMIN_TOKEN.1)
+            .set("min_guarantee", ANY_STORE.1)
             .set("store", &self.store())
             .set("upstream", &self.upstream.url())
             .set("upstream_http", self.http_version)
@@ -244,7 +247,7 @@ impl Gateway {
     }
 
     pub(super) async fn admin(&self, request: &TestRequest) -> TestResponse {
-        Client::new(self.admin).call(request).await.expect("admin response")
+        Client::new(self.admin).call(&authorized(request)).await.expect("admin response")
     }
 
     /// Reads the records through the admin API.

@@ -6,3 +6,4 @@ pub(super) mod copy;
 mod dashboard;
 mod demo;
 mod recorded_errors;
+mod tokens;

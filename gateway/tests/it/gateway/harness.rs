@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::command::{oncekey, run, run_with_env};
+use crate::command::{ADMIN_TOKEN, ANY_STORE, authorized, oncekey, run, run_with_env};
 
 /// The `upstream` argument for a gateway whose settings name the upstream.
 pub(crate) const UPSTREAM_FROM_SETTINGS: &str = "";
@@ -90,7 +90,7 @@ impl Gateway {
             command.args(["--upstream", upstream]);
         }
         command.args(["--listen", &address.to_string(), "--admin", &admin.to_string()]);
-        command.envs(environment.iter().copied());
+        command.envs(default_environment(settings)).envs(environment.iter().copied());
         let mut process = Process::start(&mut command).expect("start oncekey");
         process.wait_until_ready(admin, "/readyz").await.expect("oncekey should become ready");
         Self { process, address, admin, file, _directory: directory, store: store.to_owned() }
@@ -164,7 +164,7 @@ impl Gateway {
 
     /// Sends a request to the admin listener.
     pub(crate) async fn admin_send(&self, request: &TestRequest) -> TestResponse {
-        Client::new(self.admin).call(request).await.expect("response")
+        Client::new(self.admin).call(&authorized(request)).await.expect("response")
     }
 
     pub(crate) async fn admin_get(&self, path: &str) -> TestResponse {
@@ -218,6 +218,12 @@ impl Gateway {
     }
 }
 
+/// Returns the variables that most gateways need, except for those that would override `settings`.
+pub(crate) fn default_environment(settings: &str) -> Vec<(&'static str, &'static str)> {
+    let variables = [("token =", ADMIN_TOKEN), ("min_guarantee", ANY_STORE)];
+    variables.into_iter().filter(|(name, _)| !settings.contains(name)).map(|(_, variable)| variable).collect()
+}
+
 /// Adds the scope that `TestRequest::scope` sends to `[defaults]`, unless that section or a profile has a scope.
 /// A variable or a flag would override the scope of a later reload.
 pub(crate) fn with_scope(settings: &str) -> String {
@@ -246,7 +252,7 @@ pub(crate) fn serve_in(directory: &Path, settings: &str, arguments: &[&str], env
     let file = directory.join("oncekey.toml");
     std::fs::write(&file, with_scope(settings)).expect("write file");
     let mut command = oncekey();
-    command.current_dir(directory).envs(environment.iter().copied());
+    command.current_dir(directory).envs(default_environment(settings)).envs(environment.iter().copied());
     command.arg("serve").arg("--config").arg(&file).args(arguments);
     for flag in ["--listen", "--admin"].into_iter().filter(|flag| !arguments.contains(flag)) {
         command.args([flag, &free_address().expect("allocate port").to_string()]);

@@ -11,3 +11,4 @@ mod redis;
 mod remote_wait;
 mod store_connections;
 mod stored_formats;
+mod volatile;

@@ -22,7 +22,8 @@ mod sqlite {
         let dir = tempfile::tempdir().unwrap();
         for replayed in [false, true] {
             let store = oncekey_tower::sqlite::open(dir.path().join("oncekey.db")).unwrap();
-            let oncekey = Oncekey::builder(store, ScopeExtractor::authorization()).build().await.unwrap();
+            let oncekey =
+                Oncekey::builder(store, ScopeExtractor::authorization()).accept_best_effort().build().await.unwrap();
             let app = Router::new().route("/orders", post(async || "done")).layer(oncekey.layer());
             let request = Request::post("/orders").header("Idempotency-Key", "k").header("Authorization", "Bearer a");
             let response = app.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
@@ -30,6 +31,18 @@ mod sqlite {
             assert_eq!(response.headers().contains_key("Idempotent-Replayed"), replayed);
             assert_eq!(oncekey.shutdown().await, 0);
         }
+    }
+
+    #[tokio::test]
+    async fn store_that_a_reboot_empties_is_refused_unless_accepted() {
+        let dir = tempfile::tempdir_in("/dev/shm").unwrap();
+        let store = || oncekey_tower::sqlite::open(dir.path().join("oncekey.db")).unwrap();
+        let builder = || Oncekey::builder(store(), ScopeExtractor::authorization());
+        let message = builder().build().await.unwrap_err().to_string();
+        assert!(message.contains("tmpfs") && message.contains("`accept_best_effort`"), "{message}");
+        assert_eq!(builder().accept_best_effort().build().await.unwrap().shutdown().await, 0);
+        let shadow = oncekey_tower::Route::all().shadow();
+        assert_eq!(builder().route(shadow).build().await.unwrap().shutdown().await, 0);
     }
 
     #[test]

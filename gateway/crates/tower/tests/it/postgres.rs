@@ -75,8 +75,12 @@ async fn waiting_duplicates_do_not_block_other_requests() {
         .transactional()
         .duplicate_wait(TEST_TIMEOUT)
         .policy(|policy| policy.max_waiters_per_key = usize::MAX);
-    let oncekey =
-        Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap();
+    let oncekey = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id"))
+        .accept_best_effort()
+        .route(route)
+        .build()
+        .await
+        .unwrap();
     let signals =
         Arc::new(Signals { arrived: Semaphore::new(0), executing: Semaphore::new(0), resume: Semaphore::new(0) });
     let layer_signals = signals.clone();
@@ -152,7 +156,7 @@ async fn rows_and_response_commit_together_or_not_at_all() {
     // The unique constraint is checked only by `COMMIT`.
     sqlx::raw_sql("CREATE TABLE orders (item TEXT UNIQUE DEFERRABLE INITIALLY DEFERRED)").execute(&pool).await.unwrap();
     let store = oncekey_tower::postgres::open(&url).await.unwrap();
-    let builder = Oncekey::builder(store, ScopeExtractor::authorization());
+    let builder = Oncekey::builder(store, ScopeExtractor::authorization()).accept_best_effort();
     let oncekey = builder.route(Route::post("/orders").transactional()).route(Route::all()).build().await.unwrap();
     let handler = async |State(pool): State<PgPool>, Extension(attempt): Extension<Attempt>, item: String| {
         end_as_named(&pool, &attempt, &item).await.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
@@ -202,7 +206,7 @@ async fn transactional_route_follows_the_table_of_retries() {
     let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
     let pool = PgPool::connect(&url).await.unwrap();
     let store = oncekey_tower::postgres::open(&url).await.unwrap();
-    let builder = Oncekey::builder(store, ScopeExtractor::authorization());
+    let builder = Oncekey::builder(store, ScopeExtractor::authorization()).accept_best_effort();
     let oncekey = builder.route(Route::post("/orders").transactional()).build().await.unwrap();
 
     for (number, case) in retry_cases().into_iter().enumerate() {
@@ -241,7 +245,7 @@ async fn every_attempt_gives_the_provider_the_same_derived_key() {
             StatusCode::CREATED
         };
         let store = oncekey_tower::postgres::open(&url).await.unwrap();
-        let builder = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id"));
+        let builder = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).accept_best_effort();
         let oncekey = builder.route(Route::post("/payments").transactional()).build().await.unwrap();
         let app = Router::new().route("/payments", post(pay)).layer(oncekey.layer());
         let request = Request::post("/payments").header("X-Account-Id", account).header("Idempotency-Key", "pay-1");

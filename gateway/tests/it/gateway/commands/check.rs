@@ -9,14 +9,14 @@ use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, scratch_dir};
 use serde::Deserialize;
 
-use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, SCOPE, oncekey, stderr};
+use crate::command::{ANY_STORE, EXIT_UNAVAILABLE, EXIT_USAGE, SCOPE, oncekey, stderr};
 use crate::gateway::harness::{order, serve_in, setup};
 use crate::server;
 use crate::server::blocking;
 
 async fn check(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = oncekey();
-    command.arg("check").args(arguments).envs([SCOPE]).envs(environment.iter().copied());
+    command.arg("check").args(arguments).envs([SCOPE, ANY_STORE]).envs(environment.iter().copied());
     blocking(move || command.output()).await.expect("run oncekey")
 }
 

@@ -35,7 +35,7 @@ fn curl_commands(banner: &[String]) -> Vec<String> {
 fn address_of(banner: &[String], service: &str) -> std::net::SocketAddr {
     let line = banner.iter().find(|line| line.trim_start().starts_with(service)).expect("address in banner");
     let (_, rest) = line.split_once("http://").expect("URL should be valid");
-    rest.split_whitespace().next().expect("address").parse().expect("address")
+    rest.split([' ', '/']).next().expect("address").parse().expect("address")
 }
 
 /// Starts the demo and waits until it is ready. Returns the process and its banner.
@@ -151,7 +151,11 @@ async fn traffic_shows_every_kind_of_request_and_stops_on_ctrl_c() {
     let options = [&FREE_PORTS[..], &["--traffic"]].concat();
     let (mut demo, banner) = start_demo(&mut oncekey(), &options, directory.path()).await;
     let admin = Client::new(address_of(&banner, "dashboard"));
-    let get = async |path: &str| admin.call(&TestRequest::get(path)).await.expect("response").json();
+    let bearer =
+        banner.iter().find_map(|line| Some(format!("Bearer {}", line.split_once("#token=")?.1))).expect("link");
+    let get = async |path: &str| {
+        admin.call(&TestRequest::get(path).header("authorization", &bearer)).await.expect("response").json()
+    };
     for name in ["executed", "repeats", "key_reused", "in_progress", "unknown", "errors", "wait_count"] {
         let is_counted = async || get("/api/v1/metrics").await["total"]["requests"][name].as_f64() > Some(0.0);
         wait_until(name, async || is_counted().await.then_some(())).await;

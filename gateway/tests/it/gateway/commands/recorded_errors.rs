@@ -71,7 +71,7 @@ async fn dashboard_resolves_a_recorded_error() {
     let restarted = nodes[0].start_peer_with_env(&[KEY_1], &upstream.url(), "").await;
     let mut browser = node().expect("Node.js is installed");
     browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/recorded_error.cjs"));
-    browser.args([&nodes[0], &restarted].map(|node| format!("http://{}", node.admin)));
+    browser.args([&nodes[0], &restarted].map(|node| crate::command::dashboard_link(node.admin)));
     browser.arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
     let mut browser = Process::start(&mut browser).expect("start Node.js");
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");

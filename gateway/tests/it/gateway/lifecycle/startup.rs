@@ -7,7 +7,7 @@ use oncekey_testkit::{
 };
 
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stderr};
-use crate::gateway::harness::{assert_problem, order, serve_in};
+use crate::gateway::harness::{assert_problem, default_environment, order, serve_in};
 use crate::server::{blocking, start_postgres};
 
 #[test]
@@ -117,7 +117,7 @@ async fn start_waiting(upstream: &CountingUpstream, store: &str, settings: &str)
     let mut command = oncekey();
     command.args(["serve", "--upstream", &upstream.url(), "--store", store, "--config"]).arg(file);
     command.args(["--listen", &listen.to_string(), "--admin", &admin.to_string()]);
-    let mut process = Process::start(&mut command).expect("run oncekey");
+    let mut process = Process::start(command.envs(default_environment(settings))).expect("run oncekey");
     process.wait_until_ready(admin, "/healthz").await.expect("oncekey should be live");
     (process, Client::new(listen), admin)
 }

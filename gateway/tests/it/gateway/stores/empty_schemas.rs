@@ -4,13 +4,13 @@ use oncekey_core::sql::{Schema, Upgrade, VERSION};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, scratch_dir};
 
-use crate::command::run;
+use crate::command::{ANY_STORE, run_with_env};
 use crate::gateway::commands::copy::sqlite_url;
 use crate::gateway::harness::{Gateway, order};
 use crate::server::database;
 
 fn succeed(arguments: &[&str]) {
-    let output = run(arguments);
+    let output = run_with_env(arguments, &[ANY_STORE]);
     assert!(output.status.success(), "{arguments:?}: {output:?}");
 }
 
@@ -33,7 +33,7 @@ async fn assert_works(store: &str) {
     succeed(&check);
     succeed(&["migrate", "--store", store]);
     succeed(&["copy", "--from", store, "--to", &sqlite_url(&directory, "copy.db")]);
-    assert!(!run(&check).status.success(), "the store should be retired");
+    assert!(!run_with_env(&check, &[ANY_STORE]).status.success(), "the store should be retired");
 }
 
 async fn assert_works_and_upgrades(database: &str) {

@@ -171,7 +171,7 @@ const SECRETS: [&str; 8] = [
 
 async fn admin_call(gateway: &Gateway, request: TestRequest, token: &str) -> TestResponse {
     let request = request.header("authorization", &format!("Bearer {token}"));
-    gateway.admin_send(&request).await
+    oncekey_testkit::Client::new(gateway.admin).call(&request).await.expect("response")
 }
 
 /// Sends admin requests with each role and a wrong token, then checks the audit log

@@ -47,9 +47,11 @@ mod routes_and_scopes {
 
     #[tokio::test]
     async fn server_replays_to_each_account_and_stops_on_sigterm() {
-        use oncekey_testkit::{Client, TEST_TIMEOUT, TestRequest};
+        use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest};
 
-        let url = super::new_database().await;
+        // The layer would refuse the shared server, which does not flush its writes.
+        let server = PostgresServer::start_with(Release::V15, "fsync = on", &[]).unwrap();
+        let url = server.url("postgres");
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let client = async {
@@ -101,7 +103,7 @@ mod transactions {
         sqlx::query("CREATE TABLE orders (id bigserial)").execute(&pool).await.unwrap();
         let store = oncekey_tower::postgres::open(&url).await.unwrap();
         let route = Route::post("/orders").transactional();
-        let oncekey = Oncekey::builder(store, ScopeExtractor::authorization()).route(route).build().await.unwrap();
+        let oncekey = Oncekey::builder(store, ScopeExtractor::authorization()).accept_best_effort().route(route).build().await.unwrap();
         let app = Router::new().route("/orders", post(order)).with_state(pool.clone()).layer(oncekey.layer());
 
         for (key, id) in [("a", "1"), ("b", "2"), ("a", "1")] {
