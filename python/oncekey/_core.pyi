@@ -9,11 +9,19 @@ _StatusList: TypeAlias = tuple[Sequence[int], bool]  # The codes, and whether th
 
 VERSION: str
 SCHEMA_VERSION: int
+OTHER_HOST: str  # The detail of `key-reused` for a key that was used at another host name.
 
 class Request:
     def __init__(self, method: str, path: str, query: str, headers: _Headers, body: bytes, max_size: int) -> None: ...
     def fingerprint(self, recipe: str) -> bytes | None:
         """Returns the 32-byte fingerprint, or None if the body decompresses to more than `max_size` bytes."""
+
+class Host:
+    def __init__(self, request: Request) -> None: ...
+    def add_to(self, recipe: str) -> str:
+        """Returns the recipe with this host's name, if it has one."""
+    def matches(self, recipe: str) -> bool:
+        """Returns whether a request to this host may use a record with this recipe."""
 
 class KeySources:
     def __init__(self, key_from: Sequence[str]) -> None: ...

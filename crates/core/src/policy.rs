@@ -3,8 +3,13 @@
 //! A response is "delivered" when it is sent to the client, and "recorded" when it is stored for
 //! replay. The "status lists" are `release_status`, `retry_status` and `unknown_status`.
 
+use std::time::Duration;
+
 use http::header::WWW_AUTHENTICATE;
 use http::{HeaderMap, HeaderName, StatusCode};
+
+/// The default `ttl` of a webhook or a queue's message. Senders redeliver for much longer than clients retry.
+pub const MESSAGE_TTL: Duration = Duration::from_hours(45 * 24);
 
 /// Controls how upstream responses are classified and recorded.
 #[derive(Clone, Debug)]

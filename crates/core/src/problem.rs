@@ -28,6 +28,11 @@ pub use profile::Profile;
 pub const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
 
+/// The detail of `key-reused` for a key that was used at another host name. The request may be a retry at a second name
+/// of one API, so a new key could repeat its operation.
+pub const OTHER_HOST: &str = "This key was already used at another host name; retry at the host name of the original \
+     request. If both names serve one API, its operator can set `fingerprint.host` (`fingerprint_host` in a library) to false.";
+
 /// An error reported to a client. It never contains a body, credential or key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {

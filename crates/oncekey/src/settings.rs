@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http::{HeaderName, StatusCode};
-use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::policy::{MESSAGE_TTL, RecordingPolicy};
 use oncekey_core::sql::Schema;
 use oncekey_core::{KeySource, Namespace, Recipe};
 
@@ -29,10 +29,12 @@ pub(crate) struct Settings {
     pub(crate) require_key: bool,
     pub(crate) key_from: Vec<KeySource>,
     pub(crate) recipe: Recipe,
+    pub(crate) compares_host: bool,
     pub(crate) recording: RecordingPolicy,
     pub(crate) max_request_size: u64,
     pub(crate) isolation_level: Option<IsolationLevel>,
     pub(crate) ttl: Duration,
+    pub(crate) message_ttl: Duration,
     pub(crate) duplicate_wait: Duration,
     pub(crate) in_progress_status: StatusCode,
     pub(crate) idle_timeout: Duration,
@@ -49,10 +51,12 @@ impl Default for Settings {
             require_key: true,
             key_from: vec![KeySource::Header(KEY_HEADER)],
             recipe: Recipe::default(),
+            compares_host: true,
             recording,
             max_request_size: 1024 * 1024,
             isolation_level: None,
             ttl: Duration::from_hours(48),
+            message_ttl: MESSAGE_TTL,
             duplicate_wait: Duration::from_secs(10),
             in_progress_status: StatusCode::CONFLICT,
             idle_timeout: Duration::from_mins(10),

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::request;
-use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
+use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, Host, RequestParts};
 use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
 use oncekey_tower::Route;
@@ -154,7 +154,12 @@ impl<'a> Explanation<'a> {
     }
 
     fn recipe(&self) -> Recipe {
-        self.route.map(|route| route.get_fingerprint().clone()).unwrap_or_default()
+        self.route.map(|route| route.get_fingerprint().clone()).unwrap_or_default().with_host(&self.host())
+    }
+
+    fn host(&self) -> Host {
+        let keyed = self.route.zip(self.identity.as_ref());
+        keyed.map(|(route, identity)| route.host_of(&self.head, identity.scope())).unwrap_or_default()
     }
 
     fn key(&self) -> Option<String> {
@@ -187,14 +192,18 @@ impl<'a> Explanation<'a> {
         Some(CanonicalRequest::new(&operation, recipe))
     }
 
-    /// Compares key and scope. If either differs, the requests are separate operations even with
-    /// equal fingerprints.
+    /// Compares key, scope and host. If any differs, the second request is no retry even with an equal
+    /// fingerprint.
     fn identity_differences(&self, other: &Self) -> Vec<Difference> {
         let mut differences = Vec::new();
         for (part, first, second) in [("key", self.key(), other.key()), ("scope", self.scope(), other.scope())] {
             if first != second {
                 differences.push(Difference { part, name: String::new(), values: [first, second] });
             }
+        }
+        if !other.host().matches(&self.host()) {
+            let values = [self, other].map(|Self { head, .. }| Host::names(Some(&head.uri), &head.headers));
+            differences.push(Difference { part: "host", name: String::new(), values });
         }
         differences
     }

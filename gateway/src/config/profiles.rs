@@ -32,6 +32,7 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
             ("unknown_status", empty_list()),
             ("in_progress_status", 503.into()),
             ("on_unknown", "retry".into()),
+            ("ttl", "45d".into()),
         ],
         _ => Vec::new(),
     };
@@ -39,12 +40,14 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
 }
 
 /// Returns `[defaults]` as the user wrote it, with the settings of `profile` in place of the built-in
-/// values, or of all values if `profile_wins`.
+/// values, or of all values but `ttl` if `profile_wins`. A `ttl` may be a limit on how long data is kept.
 fn with_profile(written: &Layer, profile: Profile, profile_wins: bool) -> Layer {
     // A setting without a built-in value is left out, since a route with another profile could not unset it.
     let is_built_in = |name| written.contains(name) && !written.is_set(name);
     let mut layer = written.clone();
-    layer.entries.extend(profile_settings(profile).filter(|(name, _)| profile_wins || is_built_in(*name)));
+    layer
+        .entries
+        .extend(profile_settings(profile).filter(|(name, _)| (profile_wins && *name != "ttl") || is_built_in(*name)));
     layer
 }
 

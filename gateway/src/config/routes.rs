@@ -90,6 +90,7 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
         .key_from(settings.key_from)
         .key_format(settings.key_format.value)
         .fingerprint(recipe.with_ignored(settings.fingerprint_ignore))
+        .fingerprint_host(settings.fingerprint_host)
         .max_request_size(settings.max_request_size.value)
         .forward_key_as(settings.forward_key_as);
     if settings.key.value == KeyPolicy::Required || settings.transactional {

@@ -193,6 +193,7 @@ pub(crate) struct RouteSettings {
     pub(crate) fingerprint_ignore: Vec<Field>,
     #[serde(deserialize_with = "headers::fingerprinted")]
     pub(crate) fingerprint_headers: Vec<HeaderName>,
+    pub(crate) fingerprint_host: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::command::{EXIT_USAGE, oncekey, stdout};
 
-const ORDER: &str = "POST /orders?b=2&a=1 HTTP/1.1\nHost: api\nIdempotency-Key: \"k-1\"\nX-Account-Id: acc-1\n\
+const ORDER: &str = "POST /orders?b=2&a=1 HTTP/1.1\nHost: localhost\nIdempotency-Key: \"k-1\"\nX-Account-Id: acc-1\n\
                      Content-Type: application/json\n\n{\"amount\": 1200.0, \"at\": \"10:00\"}\n";
 
 /// Writes the requests to `1.http`, `2.http`, … and runs `oncekey explain` on them.
@@ -148,8 +148,8 @@ fn reports_same_problems_as_gateway() {
     for (request, status, code) in [
         (ORDER.replace("\"k-1\"", "\"k-1"), 400, "key-invalid"),
         (ORDER.replace("X-Account-Id", "X-Other"), 400, "scope-missing"),
-        (ORDER.replace("Host: api", "Host: a\nHost: b"), 400, "request-invalid"),
-        (ORDER.replace("Host: api", "Host: api\nContent-Length: 99"), 400, "request-invalid"),
+        (ORDER.replace("Host: localhost", "Host: a\nHost: b"), 400, "request-invalid"),
+        (ORDER.replace("Host: localhost", "Host: api\nContent-Length: 99"), 400, "request-invalid"),
         (padded(1 << 20), 413, "body-too-large"),
     ] {
         let output = explain(&[&request], &["--json"]);
@@ -223,4 +223,25 @@ fn normalizes_path_and_reads_key_sources() {
     let json = stdout_json(&explain(&[ORDER], &["--json", "--config", &config.display().to_string()]));
     // The key joins the values `1` and `10:00` with a colon, and escapes the colon within a value.
     assert_eq!(json["requests"][0]["key"], "1:10%3A00");
+}
+
+#[test]
+fn compares_host_names_like_the_gateway() {
+    let at = |host: &str| ORDER.replace("Host: localhost", &format!("Host: {host}"));
+    for (first, second, is_retry) in [
+        ("a.example", "A.example:443", true),
+        ("localhost", "b.example", true),
+        ("a.example", "b.example", false),
+        ("a.example", "localhost", false),
+        ("api\nX-Forwarded-Host: a.example", "api\nX-Forwarded-Host: b.example", false),
+    ] {
+        let report = stdout_json(&explain(&[&at(first), &at(second)], &["--json"]));
+        assert_eq!(report["same"], is_retry, "{first}, then {second}");
+        assert_eq!(report["differences"][0]["part"] == "host", !is_retry, "{report}");
+    }
+    // The entry has the start of the SHA-256 of `api`. Stored records depend on it.
+    let recipe = "v3 headers=host+14c2529eb4498c5d1ffd6915d05bf58a";
+    assert_eq!(stdout_json(&explain(&[&at("API:80")], &["--json"]))["requests"][0]["recipe"], recipe);
+    let text = explain(&[&at("a.example"), &at("b.example")], &[]);
+    assert!(stdout(&text).ends_with("  host\n    - a.example\n    + b.example\n"), "{text:?}");
 }

@@ -47,7 +47,7 @@ class OnceOptions(TypedDict, total=False):
     enabled: bool
     """If False, no key is recorded, so the function runs every time. The default is True."""
     ttl: timedelta
-    """How long the key and the result are kept. After that, the function runs again. The default is 48 hours."""
+    """How long the key and the result are kept. After that, the function runs again. The default is 45 days."""
     duplicate_wait: timedelta
     """How long to wait for another call with the key, before raising `InProgressError`. The default is 10 seconds."""
     idle_timeout: timedelta
@@ -107,7 +107,7 @@ def once(
     the tenant or account, as in `(tenant, "billing")`. `key` is an ID, or any non-empty text or bytes. Only the scope
     and the key identify the call, so calling a different function with the same scope and key counts as a duplicate.
 
-    oncekey forgets a key after `ttl`, so set `ttl` longer than your queue can keep redelivering a message. The ID of an
+    oncekey forgets a key after `ttl`, which must outlast the time for which your queue redelivers a message. The ID of an
     order or a payment can arrive again at any time, so give such a key the maximum `ttl` of 36,000 days. Inside a
     resumable route, a key is kept for at least that route's `retry_window`.
 
@@ -181,7 +181,8 @@ class _OnceCall(TransactionalCall):
             )
         self._outer = current_context().operation
         self._attempt = current_context().attempt
-        settings = _default_settings(source).update({**options, "store_body": True})
+        defaults = source.default_settings() if isinstance(source, Connection) else Settings()
+        settings = defaults.update({"ttl": defaults.message_ttl, **options, "store_body": True})
         if self._attempt is not None and self._attempt.settings.retry_window > settings.ttl:
             settings = replace(settings, ttl=self._attempt.settings.retry_window)
         if isinstance(source, Connection) and (tenant := source.tenant()) is not None:
@@ -235,10 +236,6 @@ def _compared(args: tuple[object, ...], payload: object) -> object:
     if payload is ...:
         return args or b""
     return b"" if payload is None else payload
-
-
-def _default_settings(source: Connection | Pool) -> Settings:
-    return source.default_settings() if isinstance(source, Connection) else Settings()
 
 
 def _identify(scope: Scope, key: ScopePart | bytes, payload: object, settings: Settings) -> Identity:

@@ -412,6 +412,17 @@ def test_options_apply_and_can_change_between_deliveries(engine: Engine, key: st
     assert consume(engine, key, payload={"a": 1, "sent_at": 2})[0] is True
 
 
+@pytest.mark.parametrize(("options", "days"), [({}, 45), ({"ttl": timedelta(hours=48)}, 2)])
+def test_message_is_remembered_for_45_days_unless_ttl_is_set(
+    database: Database, engine: Engine, key: str, options: dict[str, Any], days: int
+) -> None:
+    consume(engine, key, **options)
+    database.pass_time(key, f"{days * 24 - 1} hours")
+    assert consume(engine, key, **options)[0] is True
+    database.pass_time(key, "2 hours")
+    assert consume(engine, key, **options)[0] is False
+
+
 @pytest.mark.parametrize("option", ["ttl", "duplicate_wait", "idle_timeout", "sweep_interval"])
 def test_durations_are_limited_to_what_works(engine: Engine, key: str, option: str) -> None:
     longest = timedelta(days=36000 if option == "ttl" else 24)

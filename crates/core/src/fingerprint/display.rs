@@ -69,7 +69,7 @@ impl fmt::Display for CanonicalRequest<'_> {
             }
         }
         for (name, lines) in &self.headers {
-            if lines.is_empty() {
+            if lines.is_empty() && !name.as_str().starts_with(super::host::PREFIX) {
                 writeln!(f, "no header {name}")?;
             }
             for line in lines {

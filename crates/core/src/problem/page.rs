@@ -63,6 +63,11 @@ impl Problem {
                 "Do not send it again until you have checked the result. Look for a confirmation, or contact support \
                  and quote the details below.",
             ),
+            Code::KeyReused if self.detail == super::OTHER_HOST => (
+                "This form was already sent",
+                "It was sent earlier to another web address, so this attempt was not processed.",
+                "Check there whether the earlier one went through, or contact support and quote the details below.",
+            ),
             Code::KeyReused => (
                 "This form was already sent",
                 "It was sent earlier with different details, so your changes were not saved.",

@@ -188,3 +188,17 @@ async fn body_that_a_later_extractor_reads_is_compared() {
     assert_eq!(send(&once, "/after", "k", in_chunks("7")).await.text(), "7");
     assert_eq!(send(&once, "/after", "k", in_chunks("8")).await.summary(), "409 key-reused");
 }
+
+#[tokio::test]
+async fn key_of_one_host_name_is_refused_at_another() {
+    let once = Shop::open().await.once().await;
+    let post = |url: &str| TestRequest::post().uri(url).insert_header(("idempotency-key", "k"));
+    for (request, expected) in [
+        (post("/no-body/1").insert_header(("host", "a.example")), "204"),
+        (post("/no-body/1").insert_header(("host", "b.example")), "409 key-reused"),
+        (post("https://a.example/no-body/1"), "204 replay"),
+        (post("https://b.example/no-body/1"), "409 key-reused"),
+    ] {
+        assert_eq!(call(&once, request, Vec::new()).await.summary(), expected);
+    }
+}

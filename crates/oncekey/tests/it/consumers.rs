@@ -115,3 +115,20 @@ async fn future_can_be_spawned() {
     });
     assert_eq!(task.await.unwrap().unwrap(), "TEA");
 }
+
+#[tokio::test]
+async fn message_is_remembered_for_45_days_unless_ttl_is_set() {
+    let shop = Shop::open().await;
+    let once = shop.once().await;
+    consume(&once, "default", (), Ok(())).await.unwrap();
+    // At this level, the key is claimed with another statement.
+    let serializable = once.clone().isolation_level(oncekey::IsolationLevel::Serializable);
+    consume(&serializable, "claimed", (), Ok(())).await.unwrap();
+    consume(&once.clone().ttl(Duration::from_hours(48)), "set", (), Ok(())).await.unwrap();
+    handle(&once, "alice", post("request", "tag\ninsert a")).await;
+    for (key, days) in [("default", 45), ("claimed", 45), ("set", 2), ("request", 2)] {
+        let lifetime = "round(extract(epoch FROM expires_at - now()) / 3600)";
+        let rows = format!("oncekey.idempotency_keys WHERE idempotency_key = '{key}' AND {lifetime} = {days} * 24");
+        assert_eq!(shop.count(&rows).await, 1, "{key}");
+    }
+}

@@ -146,10 +146,6 @@ fn verify_signature(headers: &HeaderMap, _body: &[u8]) -> Result<(), ApiError> {
     if headers.contains_key("signature") { Ok(()) } else { Err(ApiError(StatusCode::UNAUTHORIZED)) }
 }
 
-fn once_for_webhooks(pool: PgPool) -> Once<PgPool> {
-    Once::new(pool).ttl(Duration::from_hours(45 * 24)) // Longer than any redelivery, including a manual one.
-}
-
 async fn webhook(State(once): State<Once<PgPool>>, headers: HeaderMap, body: Bytes) -> Result<(), ApiError> {
     verify_signature(&headers, &body)?; // Do this first, or a forged event could suppress the real one.
     let event: Event = serde_json::from_slice(&body)?;
@@ -169,7 +165,7 @@ async fn webhook(State(once): State<Once<PgPool>>, headers: HeaderMap, body: Byt
 #[tokio::test]
 async fn early_webhook_is_applied_once_by_its_redeliveries() {
     let (shop, _) = open().await;
-    let once = once_for_webhooks(PgPool::pool(&shop.url(), 1).await);
+    let once = Once::new(PgPool::pool(&shop.url(), 1).await);
     let signed = HeaderMap::from_iter([("signature".parse().unwrap(), "valid".parse().unwrap())]);
     let deliver = async |headers: &HeaderMap, attempt: u8| {
         let body = format!(r#"{{"id": "event-1", "product": 7, "attempt": {attempt}}}"#);

@@ -12,6 +12,7 @@ mod faults;
 mod fixture;
 mod guides;
 mod handlers;
+mod hosts;
 mod poolers;
 mod replays;
 mod requests;

@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderName, Method, StatusCode, Uri, request};
+use oncekey_core::fingerprint::Host;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::problem::ProblemFormat;
-use oncekey_core::{KeyFormat, KeySource, Recipe};
+use oncekey_core::{KeyFormat, KeySource, Recipe, Scope};
 
 use crate::policy::{OnUnknown, Policy};
 use crate::route::scope::ScopeExtractor;
@@ -49,6 +50,7 @@ pub struct Route {
     pub(crate) scope: ScopeExtractor,
     pub(crate) scope_by_path: bool,
     pub(crate) recipe: Recipe,
+    compares_host: bool,
     pub(crate) max_request_size: u64,
     pub(crate) forward_key_as: Vec<HeaderName>,
     pub(crate) policy: Arc<Policy>,
@@ -70,6 +72,7 @@ impl Route {
             scope: ScopeExtractor::UNSET,
             scope_by_path: false,
             recipe: Recipe::default(),
+            compares_host: true,
             max_request_size: DEFAULT_MAX_REQUEST_SIZE,
             forward_key_as: Vec::new(),
             policy: Arc::default(),
@@ -164,6 +167,12 @@ impl Route {
     /// Sets which headers a retry must repeat and which fields it may change.
     pub fn fingerprint(self, recipe: Recipe) -> Self {
         Self { recipe, ..self }
+    }
+
+    /// Sets whether a key that was used at one host name gets `key-reused` at another. Defaults to `true`, because
+    /// two tenants' domains may each have a user 7. Turn it off if clients retry at a second name of one API.
+    pub fn fingerprint_host(self, compares_host: bool) -> Self {
+        Self { compares_host, ..self }
     }
 
     /// Limits the body of a keyed request, both as sent and decompressed. Defaults to 1 MiB.
@@ -364,6 +373,13 @@ impl Route {
     /// Returns the route's scope extractor, which has no sources if none was set.
     pub fn get_scope(&self) -> &ScopeExtractor {
         &self.scope
+    }
+
+    /// Returns the host that a record must match to serve a request of `scope`. Two hosts can give the same ID to
+    /// different callers, but not the same credential.
+    pub fn host_of(&self, head: &request::Parts, scope: &Scope) -> Host {
+        let is_compared = self.compares_host && !scope.is_credential();
+        if is_compared { Host::of(Some(original_uri(head)), &head.headers) } else { Host::Ignored }
     }
 
     /// Returns the fingerprint recipe.

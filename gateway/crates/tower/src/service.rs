@@ -99,7 +99,11 @@ impl MatchedRoute {
     ///
     /// If the future is dropped, the request's memory is released when the blocking task ends. The body
     /// size limit keeps that delay short.
-    async fn parse<T: Send + 'static>(&self, request: &BufferedRequest, parse: fn(&BufferedRequest, &Route) -> T) -> T {
+    async fn parse<T: Send + 'static>(
+        &self,
+        request: &BufferedRequest,
+        parse: impl FnOnce(&BufferedRequest, &Route) -> T + Send + 'static,
+    ) -> T {
         let decoded_size = decode_buffer_size(&request.head.headers, self.max_request_size);
         if decoded_size.max(request.body.bytes.len() as u64) <= INLINE_PARSE_LIMIT {
             return parse(request, self);

@@ -34,7 +34,10 @@ const CASES: &[(&str, &str)] = &[
         "[encryption]\nunencrypted = \"sync\"",
         "2:15: encryption.unencrypted: `sync` is not a valid value; allowed: read, refuse",
     ),
-    ("[defaults]\nfingerprint = []", "2:15: defaults.fingerprint: expected a table; allowed in it: ignore, headers"),
+    (
+        "[defaults]\nfingerprint = []",
+        "2:15: defaults.fingerprint: expected a table; allowed in it: ignore, headers, host",
+    ),
     (
         "[jwt]\njwks = \"http://issuer.example/jwks\"",
         "2:8: jwt.jwks: http:// is only allowed for loopback addresses, because an attacker who replaces the keys in \

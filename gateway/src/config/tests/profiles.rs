@@ -61,3 +61,19 @@ fn invalid_settings_name_the_line_and_allowed_values() {
         assert!(error.starts_with("oncekey.toml:3:") && error.ends_with(ending), "{error}");
     }
 }
+
+#[test]
+fn webhook_is_remembered_for_45_days_unless_ttl_is_set() {
+    for (text, days) in [
+        ("profile = 'webhook'", 45),
+        ("[[route]]\nprofile = 'webhook'", 45),
+        ("[[route]]\nprofile = 'webhook'\nttl = '2d'", 2),
+        ("defaults.ttl = '2d'\n[[route]]\nprofile = 'webhook'", 2),
+        ("defaults.ttl = '90d'\n[[route]]\nprofile = 'webhook'", 90),
+        ("profile = 'webhook'\n[[route]]\nprofile = 'default'", 2),
+    ] {
+        let loaded = load_file(text).expect(text);
+        assert_eq!(loaded.routes[0].route.get_policy().timing.ttl.as_secs(), days * 86_400, "{text}");
+        assert_eq!(format!("{:?}", load_file(&loaded.to_toml()).expect(text)), format!("{loaded:?}"), "{text}");
+    }
+}

@@ -76,7 +76,8 @@ async fn tenants_with_equal_user_ids_do_not_share_keys() {
     let (_auth, url) = start_auth("Tenants identified by host name").await;
     let (_upstream, gateway) = setup(&auth_settings(&url)).await;
     // The tenant is the first label of `Host`. The client's `X-Forwarded-Host` must be ignored.
-    for (host, is_replay) in [("acme.shop.example", false), ("globex.shop.example", false), ("acme.example", true)] {
+    for (host, is_replay) in [("acme.shop.example", false), ("globex.shop.example", false), ("acme.shop.example", true)]
+    {
         let request = order("k").header("host", host).header("x-forwarded-host", "acme.shop.example");
         let response = gateway.send(&request.header("authorization", "7.token")).await;
         assert_eq!((response.status.as_u16(), response.is_replay()), (201, is_replay), "{host}");

@@ -1,6 +1,7 @@
 //! What happens to a keyed request: its route, scope and fingerprint, its outcome, and the responses to its retries.
 
 mod bodies;
+mod hosts;
 mod large_responses;
 mod long_operations;
 mod outcomes;

@@ -16,6 +16,7 @@ from base64 import b64encode
 from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
+from datetime import timedelta
 from functools import partial
 from io import BytesIO
 from types import SimpleNamespace
@@ -1165,6 +1166,14 @@ class OutsideTestCase(Requests, TransactionTestCase):
             oncekey.once(connection, bill, True, scope="billing", key="a")
         results = [oncekey.once(connection, bill, False, scope="billing", key="a") for _ in range(2)]
         assert (entries(), calls, results) == (["invoice"], [TransactionStatus.IDLE], [10, 10])
+
+    def test_message_is_remembered_for_45_days_unless_ttl_is_set(self) -> None:
+        lifetime = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE idempotency_key = %s"
+        for setting, days in [({}, 45), ({"TTL": timedelta(days=2)}, 2), ({"TTL": timedelta(days=90)}, 90)]:
+            with override_settings(ONCEKEY={**ONCEKEY, **setting}), connection.cursor() as cursor:
+                oncekey.once(connection, lambda _: None, scope="lifetimes", key=days)
+                cursor.execute(lifetime, [str(days)])
+                assert cursor.fetchone() == (timedelta(days=days),)
 
 
 class OnSqlite(SignedIn, TestCase):

@@ -254,6 +254,7 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
     let mut policy = Policy::default();
     policy.timing.connect_timeout = connect_timeout;
     let call = Call {
+        host: oncekey_core::fingerprint::Host::Ignored,
         identity: Identity::new(
             Namespace::default(),
             Scope::new("header:x-account-id", "acc-1").unwrap(),

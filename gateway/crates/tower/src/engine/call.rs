@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::Response;
+use oncekey_core::fingerprint::Host;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Fingerprint, Identity, Recipe, RecordedResponse};
 use oncekey_store::record::Origin;
@@ -23,6 +24,8 @@ pub struct Call {
     pub identity: Identity,
     /// The request's fingerprint under the route's current settings.
     pub fingerprint: Fingerprint,
+    /// The host that a record must match.
+    pub host: Host,
     /// Request details shown to operators.
     pub origin: Origin,
     /// The route's policy. A timeout of more than 365 days counts as 365 days.
@@ -57,8 +60,13 @@ impl Call {
         if self.fingerprint.recipe() == stored.recipe() {
             self.fingerprint == *stored
         } else {
-            self.handler.fingerprint(stored.recipe()) == *stored
+            self.host.matches(&stored.recipe().host()) && self.handler.fingerprint(stored.recipe()) == *stored
         }
+    }
+
+    /// Returns the reply for a call that does not match the fingerprint `stored`.
+    pub(super) fn mismatch(&self, stored: &Fingerprint) -> Reply {
+        if self.host.matches(&stored.recipe().host()) { Reply::KeyReused } else { Reply::OtherHost }
     }
 }
 

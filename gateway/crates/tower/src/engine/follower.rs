@@ -73,7 +73,7 @@ impl<'a> Follower<'a> {
                 // Keep waiting, even if this call's fingerprint differs from the leader's. The leader may yet find a
                 // record that was hashed with an older recipe, and this call may match that record.
                 Phase::Claiming => {}
-                _ if !is_same_request => return Some(Reply::KeyReused),
+                _ if !is_same_request => return Some(self.call.mismatch(&fingerprint)),
                 Phase::FailingOpen => {}
                 Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
             }

@@ -29,7 +29,7 @@ use super::reply::Reply;
 /// that it was recorded.
 pub(super) fn may_continue(reply: &Reply) -> bool {
     match reply {
-        Reply::KeyReused => true,
+        Reply::KeyReused | Reply::OtherHost => true,
         Reply::Replayed { response, retryable: false, .. } => moves_request(response.status),
         _ => false,
     }
@@ -58,7 +58,7 @@ pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -
         let reply = if call.matches(&own.record.fingerprint) {
             Reply::Replayed { response: Arc::clone(response), waited: false, retryable: false }
         } else {
-            Reply::KeyReused
+            call.mismatch(&own.record.fingerprint)
         };
         if redirects.iter().any(|redirect| final_expiry(redirect, own).is_some()) {
             node.spawn_abortable(shorten(Arc::clone(node), redirects, id));

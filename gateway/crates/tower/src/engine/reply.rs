@@ -21,6 +21,8 @@ pub enum Reply {
     InProgress,
     /// The key was already used for a different request.
     KeyReused,
+    /// The key was already used at another host name.
+    OtherHost,
     /// The operation may have been executed.
     Unknown {
         /// Whether the route's policy lets a retry execute the operation again.

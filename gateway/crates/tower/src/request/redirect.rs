@@ -1,6 +1,6 @@
 //! Compares a request with a recorded redirect (protocol rule E17).
 //!
-//! A record has the path of its request, but not the host, scheme or query. So a redirect is recorded with a
+//! A record has the path of its request, but not its whole URL. So a redirect is recorded with a
 //! *note*, a header that is never sent. The query can hold a secret, so the note has the request's fingerprint
 //! without it instead. That lets a request be compared even if the location drops the query.
 
@@ -56,14 +56,15 @@ pub(crate) struct SentRequest {
     content: Option<Box<(Method, HeaderMap, Bytes)>>,
     /// The `Host` that replaced the client's. The upstream builds its own URLs from that.
     upstream_host: Option<Box<Authority>>,
+    recipe: Recipe,
 }
 
 impl SentRequest {
-    pub(crate) fn new(head: &request::Parts, body: &Bytes) -> Self {
+    pub(crate) fn new(head: &request::Parts, body: &Bytes, recipe: Recipe) -> Self {
         let url = RequestUrl::new(head);
         let is_needed = url.uri.query().is_some() || body.is_empty();
         let content = is_needed.then(|| Box::new((head.method.clone(), head.headers.clone(), body.clone())));
-        Self { url, content, upstream_host: None }
+        Self { url, content, upstream_host: None, recipe }
     }
 
     pub(crate) fn with_upstream_host(self, host: Option<Authority>) -> Self {
@@ -76,11 +77,11 @@ impl SentRequest {
 
     /// Returns whether a response with these headers asks for `https` although the request's scheme is
     /// unknown. The request that follows it would look exactly like a retry.
-    pub(crate) fn is_hidden_upgrade(&self, response: &HeaderMap, recipe: &Recipe) -> bool {
+    pub(crate) fn is_hidden_upgrade(&self, response: &HeaderMap) -> bool {
         let url = &self.url;
         let is_upgrade = |location: Location<'_>| {
             let location = location.relative_to(self.upstream_host());
-            location.is_https_of(&url.address()) && recipe.is_same_query(location.query, url.query())
+            location.is_https_of(&url.address()) && self.recipe.is_same_query(location.query, url.query())
         };
         url.forwarded_scheme.is_none() && !url.is_tls && location(response, url.uri.path()).is_some_and(is_upgrade)
     }
@@ -103,7 +104,7 @@ impl SentRequest {
         let (method, headers, bytes) = self.content.as_deref()?;
         let body = Body::decode(headers, bytes, route.max_request_size).ok()?;
         let parts = RequestParts { method, path: self.url.uri.path(), query: None, headers, body: &body };
-        Some(Fingerprint::compute(&parts, &route.recipe))
+        Some(Fingerprint::compute(&parts, &self.recipe))
     }
 }
 

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use http::{HeaderName, StatusCode};
 use oncekey_core::ScopeSource;
-use oncekey_core::policy::StatusSet;
+use oncekey_core::policy::{MESSAGE_TTL, StatusSet};
 use oncekey_core::problem::{ProblemFormat, Profile};
 
-use crate::policy::OnUnknown;
+use crate::policy::{OnUnknown, Timing};
 use crate::route::Route;
 
 /// # Profiles
@@ -20,6 +20,7 @@ impl Route {
     /// - [`Profile::Webhook`] has separate keys for each URL, needs no credentials and does not compare
     ///   bodies. It records only a 2xx with `Oncekey-Outcome: completed`, which the handler adds after it has
     ///   verified the sender. After any other result, including an unknown one, the next delivery executes.
+    ///   Its [`ttl`](Self::ttl) defaults to 45 days.
     /// - [`Profile::JsonRpc`] ignores the request's `id` and MCP's `_meta`, and gives a replay the `id` of
     ///   the retry. A 400, 404, 406 or 415, or an MCP request for more input, frees the key.
     ///
@@ -27,13 +28,9 @@ impl Route {
     /// [`ScopeExtractor::stripe`](crate::ScopeExtractor::stripe) to separate connected accounts.
     ///
     /// ```
-    /// # use std::time::Duration;
     /// # use oncekey_core::problem::Profile;
     /// # use oncekey_tower::Route;
-    /// let route = Route::post("/webhooks/stripe")
-    ///     .profile(Profile::Webhook)
-    ///     .key_from(["json:/id".parse()?])
-    ///     .ttl(Duration::from_hours(45 * 24)); // Outlasts every redelivery. A later one would run again.
+    /// let route = Route::post("/webhooks/stripe").profile(Profile::Webhook).key_from(["json:/id".parse()?]);
     /// # Ok::<_, Box<dyn std::error::Error>>(())
     /// ```
     pub fn profile(mut self, profile: Profile) -> Self {
@@ -50,6 +47,9 @@ impl Route {
                     policy.on_unknown = OnUnknown::Retry;
                     policy.max_attempts = u32::MAX;
                     policy.retry_window = Duration::MAX;
+                    if policy.timing.ttl == Timing::default().ttl {
+                        policy.timing.ttl = MESSAGE_TTL;
+                    }
                 })
             }
             _ => self,

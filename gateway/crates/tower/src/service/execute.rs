@@ -51,6 +51,8 @@ pub(super) struct Executor<S> {
     /// The identity of the key's first record, also after a redirect, so that the forwarded key stays the same.
     pub(super) identity: Identity,
     pub(super) request: BufferedRequest,
+    /// The route's recipe with the request's host.
+    pub(super) recipe: Recipe,
     /// For a webhook, the hash of the request's body.
     pub(super) request_digest: Option<Arc<str>>,
 }
@@ -90,7 +92,8 @@ impl<S: InnerService> Handler for Executor<S> {
 impl<S: InnerService> Executor<S> {
     /// Sends the request, under the claim of `attempt` if there is one, and returns the response's head and body.
     async fn send(self: Box<Self>, attempt: Option<Attempt>) -> Result<(ResponseHead, S::Body), Failure> {
-        let Self { service, route, identity, request: BufferedRequest { mut head, body, .. }, request_digest } = *self;
+        let Self { service, route, identity, request, recipe, request_digest } = *self;
+        let BufferedRequest { mut head, body, .. } = request;
         let mut service = service.into_inner();
         wait_ready(&mut service, route.policy.timing.wait_limit()).await.map_err(Failure::NotSent)?;
         // The claim may have expired during the wait for readiness, and another node may now be executing
@@ -99,7 +102,7 @@ impl<S: InnerService> Executor<S> {
             attempt.begin().await.map_err(Failure::NotSent)?;
         }
 
-        let sent = SentRequest::new(&head, &body.bytes);
+        let sent = SentRequest::new(&head, &body.bytes, recipe);
         let headers = &mut head.headers;
         // This fails only if the map is close to its maximum size.
         let _ = headers.try_reserve(ADDED_HEADERS);
@@ -402,8 +405,7 @@ impl ResponseHead {
     fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
         let recording = self.recording();
         let headers = &self.head.headers;
-        let is_hidden_upgrade =
-            self.redirected.as_ref().is_some_and(|sent| sent.is_hidden_upgrade(headers, &self.route.recipe));
+        let is_hidden_upgrade = self.redirected.as_ref().is_some_and(|sent| sent.is_hidden_upgrade(headers));
         let by_status = |status, may_retry| {
             if is_hidden_upgrade || recording.is_payment_challenge(status, headers) {
                 ResponseClass::Released

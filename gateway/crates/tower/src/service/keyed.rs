@@ -8,7 +8,7 @@ use http::header::LOCATION;
 use http::{HeaderValue, Request, Response, request};
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::problem::{Code, Problem};
+use oncekey_core::problem::{Code, OTHER_HOST, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Identity, Key, OperationId, RecordedResponse, Scope};
 use parking_lot::Mutex;
@@ -180,11 +180,13 @@ impl KeyedExchange {
         if let Some(request_id) = &self.request_id {
             self.route.layer.session_calls.insert(&request.head.headers, request_id);
         }
+        let host = self.route.host_of(&request.head, identity.scope());
+        let recipe = self.route.recipe.clone().with_host(&host);
         let (fingerprint, digest) = self
             .route
-            .parse(&request, |request, route| {
+            .parse(&request, move |request, route| {
                 let digest = route.is_webhook().then(|| Scope::digest(&request.body.bytes).into());
-                (request.fingerprint(route, &route.recipe), digest)
+                (request.fingerprint(route, &recipe), digest)
             })
             .await;
         self.request_digest = digest;
@@ -204,11 +206,19 @@ impl KeyedExchange {
             route: self.route.clone(),
             identity: identity.clone(),
             request,
+            recipe: fingerprint.recipe().clone(),
             request_digest: self.request_digest.clone(),
         });
         let policy = Arc::clone(&self.route.policy);
-        let call =
-            Call { identity: identity.clone(), fingerprint, origin, policy, handler, timers: Arc::clone(&timers) };
+        let call = Call {
+            identity: identity.clone(),
+            fingerprint,
+            host,
+            origin,
+            policy,
+            handler,
+            timers: Arc::clone(&timers),
+        };
 
         // If the client disconnects while the engine runs, the request is counted with this label.
         self.outcome = OutcomeLabel::InProgress;
@@ -218,7 +228,7 @@ impl KeyedExchange {
             self.span.record_operation(record_id);
         }
         let id = record_id;
-        if matches!(result, CallResult::Reply(Reply::KeyReused)) {
+        if matches!(result, CallResult::Reply(Reply::KeyReused | Reply::OtherHost)) {
             layer.observers.record_key_reuse(identity.scope());
         }
         let (outcome, mut response) = self.respond(result, identity.scope(), id);
@@ -257,6 +267,7 @@ impl KeyedExchange {
             }
             Reply::InProgress => (OutcomeLabel::InProgress, Problem::new(Code::InProgress)),
             Reply::KeyReused => (OutcomeLabel::KeyReused, Problem::new(Code::KeyReused)),
+            Reply::OtherHost => (OutcomeLabel::KeyReused, Problem::with_detail(Code::KeyReused, OTHER_HOST)),
             Reply::Unknown { recoverable: true } => (OutcomeLabel::Unknown, Problem::recoverable_unknown()),
             Reply::Unknown { recoverable: false } => (OutcomeLabel::Unknown, Problem::new(Code::OutcomeUnknown)),
             Reply::NotExecuted => (OutcomeLabel::Failed, Problem::new(Code::UpstreamUnreachable)),

@@ -114,7 +114,7 @@ impl LayerState {
             // since have been released and reused on another path, which this client may not be allowed
             // to see.
             authorized.as_ref().is_none_or(|origin| *origin == snapshot.record.origin)
-                && self.is_visible(snapshot, &caller_scopes)
+                && self.is_visible(snapshot, &head, &caller_scopes)
         };
         let wait = preferred_wait(&head.headers, default_route);
         let snapshot = match query.id {
@@ -183,7 +183,7 @@ impl LayerState {
         match (auth.check(head, method, path).await, found) {
             (Ok(verified), Some(found)) => {
                 head.extensions.insert(verified);
-                if extract_scopes(head, self.routes.iter()).is_ok_and(|scopes| self.is_visible(&found, &scopes)) {
+                if extract_scopes(head, self.routes.iter()).is_ok_and(|scopes| self.is_visible(&found, head, &scopes)) {
                     return Ok(Some(found.record.origin));
                 }
             }
@@ -211,7 +211,7 @@ impl LayerState {
         id: OperationId,
     ) -> Result<Option<State>, StoreError> {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
-        let visible = self.poll_record(id, None, |snapshot| self.is_visible(snapshot, &caller_scopes)).await?;
+        let visible = self.poll_record(id, None, |snapshot| self.is_visible(snapshot, head, &caller_scopes)).await?;
         Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
             EffectiveState::Absent => None,
             EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
@@ -223,11 +223,12 @@ impl LayerState {
 
     /// Returns whether the caller owns the record. Routes can extract different scopes from one
     /// request, so only the scope from the route that created the record counts.
-    fn is_visible(&self, snapshot: &RecordSnapshot, caller_scopes: &[(&Route, Scope)]) -> bool {
+    fn is_visible(&self, snapshot: &RecordSnapshot, head: &request::Parts, caller_scopes: &[(&Route, Scope)]) -> bool {
         let identity = &snapshot.record.identity;
         let owns = |(route, scope): &(&Route, Scope)| {
             let scope = scope_at_path(scope.clone(), route, &snapshot.record.origin.path);
             was_created_on(route, snapshot)
+                && route.host_of(head, &scope).matches(&snapshot.record.fingerprint.recipe().host())
                 && (0..=MAX_REDIRECTS).any(|count| scope.after_redirects(count) == *identity.scope())
         };
         *identity.namespace() == self.namespace && caller_scopes.iter().any(owns)

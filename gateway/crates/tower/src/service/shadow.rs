@@ -160,10 +160,11 @@ impl RequestCopy {
             Some(key) => key,
             None => route.parse(&request, read_key).await?.ok_or(Skipped::NoKey)?.0,
         };
-        let id = Identity::new(route.layer.namespace.clone(), scope?, key).id();
+        let identity = Identity::new(route.layer.namespace.clone(), scope?, key);
+        let (id, host) = (identity.id(), route.host_of(&request.head, identity.scope()));
         let fingerprint = route.parse(&request, |request, route| request.fingerprint(route, &route.recipe)).await;
         drop(request);
-        let outcome = route.layer.shadow_history.observe(id, fingerprint?, route.policy.timing.ttl);
+        let outcome = route.layer.shadow_history.observe(id, fingerprint?, host, route.policy.timing.ttl);
         if outcome != ShadowOutcome::First {
             tracing::info!(operation = %id, route = route.name(), outcome = outcome.label(), "shadow mode: repeated key");
         }

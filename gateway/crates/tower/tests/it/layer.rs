@@ -12,6 +12,7 @@ mod forward_auth;
 mod frameworks;
 mod grpc;
 mod harness;
+mod hosts;
 mod identity;
 mod jsonrpc;
 mod key_sources;

@@ -11,7 +11,7 @@ async fn framing_does_not_affect_fingerprint() {
         "{HEAD}Content-Type: application/json\r\nTransfer-Encoding: chunked\r\nX-Test-Body: echo\r\n\r\n\
          5;x=y\r\n{{\"amo\r\na\r\nunt\":1200}}\r\n0\r\nX-Trailer: t\r\n\r\n"
     );
-    let first = gateway.exchange(chunked).await;
+    let first = gateway.exchange(chunked.replace("Host: a\r", "Host: api.example\r")).await;
     assert_eq!((first.status, &*first.body), (201, &b"{\"amount\":1200}"[..]));
     let replay = gateway.exchange(raw_order("k", &[])).await;
     assert_eq!((replay.values("idempotent-replayed"), &replay.body), (vec!["true"], &first.body));

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use oncekey_core::fingerprint::Host;
 use oncekey_core::{Fingerprint, OperationId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::telemetry::metrics::ShadowOutcome;
 
-/// The number of keys in one generation. Two full generations use about 13 MB.
+/// The number of keys in one generation. Two full generations use about 25 MB, and 10 MB more for host names.
 const GENERATION_SIZE: usize = 50_000;
 
 /// Remembers at least the last [`GENERATION_SIZE`] keys, and at most twice as many.
@@ -24,26 +25,38 @@ struct Generations {
 }
 
 struct FirstRequest {
+    /// The fingerprint without the host, which is compared separately.
     fingerprint: Fingerprint,
+    host: Host,
     arrived: Instant,
 }
 
 impl History {
     /// Compares a request with the first one that used its key within `ttl`, or remembers it as the first.
-    pub(super) fn observe(&self, id: OperationId, fingerprint: Fingerprint, ttl: Duration) -> ShadowOutcome {
+    pub(super) fn observe(
+        &self,
+        id: OperationId,
+        fingerprint: Fingerprint,
+        host: Host,
+        ttl: Duration,
+    ) -> ShadowOutcome {
         let Generations { current, previous } = &mut *self.0.lock();
         if let Some(first) = current.get(&id).or_else(|| previous.get(&id))
             && first.arrived.elapsed() < ttl
         {
             // After a reload has changed the recipe, the digests cannot be compared.
             let differs = first.fingerprint.recipe() == fingerprint.recipe() && first.fingerprint != fingerprint;
-            return if differs { ShadowOutcome::KeyReused } else { ShadowOutcome::Repeat };
+            return if differs || !host.matches(&first.host) {
+                ShadowOutcome::KeyReused
+            } else {
+                ShadowOutcome::Repeat
+            };
         }
         if current.len() >= GENERATION_SIZE {
             std::mem::swap(current, previous);
             current.clear();
         }
-        current.insert(id, FirstRequest { fingerprint, arrived: Instant::now() });
+        current.insert(id, FirstRequest { fingerprint, host, arrived: Instant::now() });
         ShadowOutcome::First
     }
 }
@@ -58,7 +71,7 @@ mod tests {
 
     fn observe(history: &History, number: usize) -> ShadowOutcome {
         let id = OperationId::from_bytes((number as u128).to_be_bytes());
-        history.observe(id, Fingerprint::from_parts([0; 32], Recipe::default()), TTL)
+        history.observe(id, Fingerprint::from_parts([0; 32], Recipe::default()), Host::Ignored, TTL)
     }
 
     #[tokio::test(start_paused = true)]

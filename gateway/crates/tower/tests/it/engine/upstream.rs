@@ -107,6 +107,7 @@ impl Upstream {
         Call {
             identity: samples::identity("acc-1", key),
             fingerprint: fingerprint(1),
+            host: oncekey_core::fingerprint::Host::Ignored,
             origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
             policy: Arc::new(policy),
             handler: Box::new(self.handler()),

@@ -223,3 +223,12 @@ async fn no_header_or_setting_makes_the_error_of_a_webhook_final() {
         }
     }
 }
+
+#[test]
+fn webhook_is_remembered_for_45_days_unless_ttl_is_set() {
+    let hour = std::time::Duration::from_hours(1);
+    let set_first = Route::post("/hooks").ttl(hour).profile(Profile::Webhook);
+    for (route, hours) in [(webhook(), 45 * 24), (webhook().ttl(hour), 1), (set_first, 1)] {
+        assert_eq!(route.get_policy().timing.ttl, hours * hour);
+    }
+}

@@ -181,11 +181,17 @@ async fn earlier_path_executes_again_only_at_an_origin_that_a_redirect_named() {
         (&["/s", "/a", "/b"], &["http://api:81/a", "/b", "/a"], "http://api:81/a", REPLAY),
     ];
     for (urls, locations, last, expected) in cases {
-        let harness = start(locations).await;
-        for url in urls {
-            assert_eq!(send(&harness, url).await, "moved", "{url} of {locations:?}");
+        for compares_host in [false, true] {
+            let harness =
+                Setup::with_route(any_path().fingerprint_host(compares_host)).start(redirecting(locations)).await;
+            for url in urls {
+                assert_eq!(send(&harness, url).await, "moved", "{url} of {locations:?}");
+            }
+            // The first request was sent to `api`, so a retry at another name is refused.
+            let is_refused = compares_host && expected == REPLAY && last.contains("//") && !last.contains("//api");
+            let expected = if is_refused { "key-reused" } else { expected };
+            assert_eq!(send(&harness, last).await, expected, "{last} after {locations:?}");
         }
-        assert_eq!(send(&harness, last).await, expected, "{last} after {locations:?}");
     }
 }
 
@@ -289,7 +295,8 @@ async fn request_for_the_location_can_be_polled_by_its_owner() {
         advance_time(Duration::from_secs(2)).await;
         let poll = |account| {
             let url = header_values(&accepted, "location")[0];
-            harness.send(Request::get(url).header("X-Account-Id", account).body(full("")).unwrap())
+            harness
+                .send(Request::get(url).header("Host", "api").header("X-Account-Id", account).body(full("")).unwrap())
         };
         assert_eq!(poll("acc-1").await.status(), polled);
         assert_eq!(send(&harness, url).await, repeated);

@@ -421,6 +421,7 @@ fn new_call(connection: &Arc<Connection>, request: Request) -> Call {
     Call {
         identity: key.identity(),
         fingerprint: handler.fingerprint(&Recipe::default()),
+        host: oncekey_core::fingerprint::Host::Ignored,
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(with!(
             Policy::default(),

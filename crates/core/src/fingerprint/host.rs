@@ -1,0 +1,67 @@
+//! The host name of a request (protocol rule F1).
+//!
+//! An application may select a tenant by the host name, and two tenants may each have a user 7. Without the host name,
+//! one of those users could get the other's response.
+
+use std::net::IpAddr;
+
+use http::header::HOST;
+use http::{HeaderMap, HeaderName, Uri};
+
+use crate::Scope;
+
+static FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
+
+/// A recipe lists a host among its headers, as this prefix and a digest of the names. Every release can therefore
+/// store the recipe and compute its fingerprint.
+pub(super) const PREFIX: &str = "host+";
+
+/// The host name that a request was sent to.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Host {
+    /// The request matches the records of every host.
+    #[default]
+    Ignored,
+    /// The request has only IP addresses or `localhost`.
+    Unnamed,
+    /// The entry that stands for the names in a recipe.
+    Named(HeaderName),
+}
+
+impl Host {
+    /// Identifies the host of a request.
+    pub fn of(uri: Option<&Uri>, headers: &HeaderMap) -> Self {
+        Self::names(uri, headers).map_or(Self::Unnamed, |names| {
+            let entry = [PREFIX, &Scope::digest(names.as_bytes())[..32]].concat();
+            Self::Named(entry.try_into().expect("hexadecimal digits are valid in a header's name"))
+        })
+    }
+
+    /// Lists the names in `Host` and `X-Forwarded-Host`, or returns `None` if there are none. HTTP/2 has the first
+    /// name in the URI instead.
+    ///
+    /// The application may read either header, and a client may be able to forge the other. So the list keeps the order
+    /// of the names, and starts with an empty one if `Host` is an address.
+    pub fn names(uri: Option<&Uri>, headers: &HeaderMap) -> Option<String> {
+        let host = headers.get(HOST).map(|host| host.as_bytes()).or_else(|| Some(uri?.host()?.as_bytes()));
+        let forwarded = headers.get_all(&FORWARDED_HOST).iter().flat_map(|line| line.as_bytes().split(|c| *c == b','));
+        let mut names = vec![host.and_then(name).unwrap_or_default()];
+        names.extend(forwarded.filter_map(name));
+        names.dedup();
+        (names != [""]).then(|| names.join(", "))
+    }
+
+    /// Returns whether a request to this host may use a record of the host `recorded`. A record without a host name
+    /// matches any.
+    pub fn matches(&self, recorded: &Self) -> bool {
+        *self == Self::Ignored || !matches!(recorded, Self::Named(_)) || self == recorded
+    }
+}
+
+/// Returns a host's name in lower case, without its port and its final dot.
+fn name(host: &[u8]) -> Option<String> {
+    let host = String::from_utf8_lossy(host.trim_ascii());
+    let name = host.split(':').next()?.trim_end_matches('.');
+    let is_address = name.starts_with('[') || [name, &host].iter().any(|text| text.parse::<IpAddr>().is_ok());
+    (!is_address && !name.is_empty() && !name.eq_ignore_ascii_case("localhost")).then(|| name.to_ascii_lowercase())
+}
