@@ -82,6 +82,12 @@ def describe_cause(cause: str) -> str:
     }.get(cause, cause)
 
 
+def log_conflict(code: str, route: str, operation_id: str | None) -> None:
+    """Logs a `key-reused` or an `in-progress`, so that support can find out why a caller was rejected."""
+    if code in ("key-reused", "in-progress"):
+        logger.info("operation %s on %s got %s", operation_id, route, code)
+
+
 def log_alert(message: str, *values: object) -> None:
     """Logs an error even if oncekey's logger is off, for the only report of an operation that needs an operator."""
     if logger.isEnabledFor(logging.ERROR):

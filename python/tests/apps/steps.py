@@ -16,6 +16,7 @@ The steps run in a transaction, which a successful request commits in the end:
 """
 
 import json
+import logging
 import os
 import time
 from collections.abc import Iterator
@@ -26,6 +27,9 @@ import psycopg
 
 import oncekey
 from oncekey import _messages
+
+if "LOG_LEVEL" in os.environ:
+    logging.basicConfig(level=os.environ["LOG_LEVEL"])
 
 DATABASE_URL = os.environ["DATABASE_URL"]
 

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from tests.support.harness import Route, Server, in_background, is_replay, problem, unique, wait_until
+from tests.support.harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
 
 
 def test_retry_gets_the_final_response_and_one_row(route: Route) -> None:
@@ -230,3 +230,21 @@ def test_chosen_header_is_part_of_the_fingerprint(tuned: Server) -> None:
     key = unique()
     responses = [tuned.post("/transactional", key, "insert order", x_region=region) for region in ("eu", "us")]
     assert problem(responses[1]) == (409, "key-reused")
+
+
+def test_conflicts_are_logged_without_their_keys(
+    database: Database, kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LOG_LEVEL", "INFO")
+    with Server.start(database, kind, duplicate_wait=0.1) as server:
+        for path in ("/at-most-once", "/transactional"):
+            key = unique()
+            with database.gate() as wait_for_handler:
+                first = in_background(server.post, path, key, "wait")
+                wait_for_handler()
+                assert problem(server.post(path, key, "wait")) == (409, "in-progress")
+            operation = f"operation {first.result().headers['oncekey-operation-id']} on {path}"
+            assert problem(server.post(path, key, "insert other")) == (409, "key-reused")
+            lines = [line for line in server.log().splitlines() if operation in line]
+            assert lines == [f"INFO:oncekey:{operation} got {code}" for code in ("in-progress", "key-reused")]
+            assert key not in server.log()

@@ -166,6 +166,22 @@ def test_duplicate_waits_and_then_gives_up(engine: Engine, key: str) -> None:
     assert waiters[0].result() == (True, None)
 
 
+def test_conflicts_are_logged(engine: Engine, key: str, caplog: pytest.LogCaptureFixture) -> None:
+    def send_duplicate(db: Any) -> str:
+        with pytest.raises(oncekey.InProgressError):
+            in_background(consume, engine, key, duplicate_wait=timedelta(milliseconds=50)).result()
+        return str(oncekey.current_operation().id)
+
+    with caplog.at_level("INFO", "oncekey"):
+        operation_id = oncekey.once(engine, send_duplicate, scope="billing", key=key, payload=["invoice"])
+        with pytest.raises(oncekey.KeyReusedError):
+            consume(engine, key, payload=b"other")
+    lines = [
+        (record.levelname, record.getMessage()) for record in caplog.records if operation_id in record.getMessage()
+    ]
+    assert lines == [("INFO", f"operation {operation_id} on once got {code}") for code in ("in-progress", "key-reused")]
+
+
 def test_waiting_duplicate_of_aonce_leaves_the_event_loop_free(
     database: Database, key: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
