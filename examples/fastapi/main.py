@@ -2,7 +2,8 @@
 
 import asyncio
 import os
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
 from urllib.parse import quote
 
 import httpx
@@ -10,7 +11,7 @@ import prometheus_client
 import uvicorn
 from fastapi import Depends, FastAPI, Request, Response
 from fastapi.responses import JSONResponse
-from prometheus_client.multiprocess import MultiProcessCollector
+from prometheus_client.multiprocess import MultiProcessCollector, mark_process_dead
 from sqlalchemy import or_, select
 
 import oncekey
@@ -79,9 +80,21 @@ def metrics() -> Response:
     """With several workers, set `PROMETHEUS_MULTIPROC_DIR` to an empty directory, or a scrape sees only one of them."""
     registry = prometheus_client.REGISTRY
     if "PROMETHEUS_MULTIPROC_DIR" in os.environ:
+        forget_dead_workers(Path(os.environ["PROMETHEUS_MULTIPROC_DIR"]))
         registry = prometheus_client.CollectorRegistry()
         MultiProcessCollector(registry)
     return Response(prometheus_client.generate_latest(registry), media_type=prometheus_client.CONTENT_TYPE_LATEST)
+
+
+def forget_dead_workers(directory: Path) -> None:
+    """Removes the gauges of workers that have died, whose requests would otherwise still count as running."""
+    for path in directory.glob("gauge_live*.db"):
+        pid = int(path.stem.rpartition("_")[2])
+        try:
+            os.kill(pid, 0)  # The signal 0 only checks that the process exists.
+        except ProcessLookupError:
+            with suppress(FileNotFoundError):  # Another worker may be removing the same files.
+                mark_process_dead(pid)
 
 
 @app.exception_handler(InvalidOrderError)
