@@ -13,11 +13,13 @@ from oncekey._errors import describe, sqlstate
 from oncekey._store.databases import call_sync, transaction_on
 from oncekey._store.functions import Functions
 
-_PAGE_SIZE = 1000
+# The `max_rows` that makes `oncekey.list_unknown` return everything in one call. Each call can read all records, so
+# a call for each page would take quadratic time.
+ALL_ROWS = 2**31 - 1
 
 _LIST = (
     "SELECT json_agg(listed ORDER BY claim_no)::text "
-    "FROM oncekey.list_unknown(%s::text, %s::integer, %s::bigint, %s::boolean) AS listed"
+    f"FROM oncekey.list_unknown(%s::text, {ALL_ROWS}, NULL, %s::boolean) AS listed"
 )
 _RESOLVE = (
     "SELECT oncekey.resolve(%s::text::uuid, %s::bigint, %s::text, %s::text, %s::text, "
@@ -198,14 +200,8 @@ class _UnknownFunctions(Functions):
     async def list_unknown(
         self, connection: Connection, namespace: str, include_errors: bool
     ) -> list[UnknownOperation]:
-        operations: list[UnknownOperation] = []
-        while True:
-            after = operations[-1].claim_no if operations else None
-            (page,) = await self._call(connection, _LIST, namespace, _PAGE_SIZE, after, include_errors)
-            rows = json.loads(page or "[]")
-            operations += [_decode_operation(row, namespace, self._schema) for row in rows]
-            if len(rows) < _PAGE_SIZE:
-                return operations
+        (rows,) = await self._call(connection, _LIST, namespace, include_errors)
+        return [decode_operation(row, namespace, self._schema) for row in json.loads(rows or "[]")]
 
     async def resolve(self, connection: Connection, *arguments: object) -> bool:
         try:
@@ -222,7 +218,7 @@ def _given(**options: str | None) -> dict[str, str]:
     return {name: value for name, value in options.items() if value is not None}
 
 
-def _decode_operation(row: dict[str, Any], namespace: str, schema: str) -> UnknownOperation:
+def decode_operation(row: dict[str, Any], namespace: str, schema: str) -> UnknownOperation:
     return UnknownOperation(
         id=UUID(row["operation_id"]),
         scope=row["scope"],
@@ -248,6 +244,10 @@ def _decode_time(text: str) -> datetime:
 
 def _encode_response(headers: Mapping[str, str | list[str]], body: object) -> tuple[str, bytes]:
     """Returns the headers as a JSON object, and the bytes of the body."""
+    for name, value in headers.items():
+        # Accept only ASCII. A replay sends each character as one Latin-1 byte, and any other character as "?".
+        if not json.dumps(value, ensure_ascii=False).isascii():
+            raise ValueError(f"the header {name!r} is not ASCII; percent-encode its value, as in /caf%C3%A9 for /café")
     if body is None:
         return json.dumps(dict(headers)), b""
     if isinstance(body, bytes | bytearray | memoryview):

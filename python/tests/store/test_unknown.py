@@ -197,6 +197,8 @@ def test_invalid_resolution_changes_nothing(database: Database, engine: Engine) 
         ("released", {}, '"outcome" must be completed or failed'),
         ("failed", {"reason": ""}, '"reason" must be'),
         ("completed", {"status": 201, "headers": {"a": "b\nc: d"}}, '"headers" must be'),
+        ("completed", {"status": 201, "headers": {"Location": "/заказы/7/"}}, "'Location' is not ASCII"),
+        ("completed", {"status": 201, "body": "", "headers": {"Link": ["</a>", "</é>"]}}, "'Link' is not ASCII"),
     ]:
         with pytest.raises(ValueError, match=message):
             oncekey.resolve(engine, operation, outcome, **{"reason": "checked", **arguments})
@@ -228,7 +230,7 @@ def test_resolution_commits_with_an_open_transaction(database: Database, engine:
             assert database.record("k") == state
 
 
-def test_list_has_every_page_in_order(database: Database, engine: Engine) -> None:
+def test_list_has_every_operation_in_order(database: Database, engine: Engine) -> None:
     claim = "oncekey.claim(number::text, 'k', sha256(''), lease => '1 minute')"
     database.execute(f"SELECT {claim} FROM generate_series(1, 2001) AS number")
     database.pass_time("k", "1 hour")
