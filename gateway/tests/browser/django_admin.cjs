@@ -1,11 +1,11 @@
-// Resolves one operation each way, and a recorded 500, in Django's admin. See tests/it/exactly_once/django_admin.rs.
+// Finds and resolves operations in Django's admin. See tests/it/exactly_once/django_admin.rs.
 //
-// Usage: node django_admin.cjs URL SCREENSHOT_DIRECTORY
+// Usage: node django_admin.cjs URL SCREENSHOT_DIRECTORY [SCENARIO]
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
 
-const [url, screenshots] = process.argv.slice(2);
+const [url, screenshots, only] = process.argv.slice(2);
 const screenshot = (page, name) => page.screenshot({ path: `${screenshots}/django-admin-${name}.png`, fullPage: true });
 const row = (page, path) => page.locator("#result_list tbody tr", { hasText: path });
 
@@ -15,16 +15,31 @@ async function confirm(page, reason) {
   await page.getByRole("button", { name: "Resolve as" }).click();
 }
 
-async function check(context) {
-  const errors = [];
-  context.on("weberror", (error) => errors.push(error.error().message));
-  context.on("response", (response) => response.status() >= 400 && errors.push(response.url()));
+async function signIn(context, name) {
   const page = await context.newPage();
   await page.goto(`${url}/admin/`);
-  await page.getByLabel("Username").fill("root");
+  await page.getByLabel("Username").fill(name);
   await page.getByLabel("Password").fill("secret");
   await page.getByRole("button", { name: "Log in" }).click();
   await page.getByRole("link", { name: "Unknown operations" }).click();
+  return page;
+}
+
+async function search(page, query) {
+  await page.getByLabel("ID, scope or path").fill(query);
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.waitForURL((address) => address.searchParams.get("q") === query);
+}
+
+// Sends a customer's request, or its retry. If the handler runs, it ends with `outcome`.
+function pay(user, cart, outcome = "completed") {
+  const headers = { "X-User": user, "Idempotency-Key": `cart-${cart}`, "X-Outcome": outcome };
+  return fetch(`${url}/carts/${cart}/pay`, { method: "POST", headers });
+}
+
+// Resolves the operations that the Rust test has created: one each way, and a recorded 500.
+async function eachWay(context) {
+  const page = await signIn(context, "root");
   await row(page, "/orders/1/pay").waitFor();
   assert.doesNotMatch(await page.content(), /secret-key/);
   await screenshot(page, "list");
@@ -66,13 +81,94 @@ async function check(context) {
   await screenshot(page, "phone-completed");
   await confirm(page, "order 3 is paid");
   await page.getByText("Retries get your response").waitFor();
-  assert.deepEqual(errors.filter((error) => !error.endsWith("/favicon.ico")), []);
+}
+
+async function oneCustomer(context) {
+  const carts = ["7", "17"];
+  for (const user of ["1", "7", "17", "70"]) {
+    for (const cart of carts) await pay(user, cart, "unknown");
+  }
+  const page = await signIn(context, "ada");
+  await search(page, "7");
+  const ids = [];
+  for (const cart of carts) ids.push((await pay("7", cart)).headers.get("Oncekey-Operation-Id"));
+  assert.deepEqual(await page.locator("#result_list tbody code").allTextContents(), ids);
+}
+
+async function doubleClick(context) {
+  await pay("impatient", 100, "unknown");
+  const page = await signIn(context, "ada");
+  await row(page, "/carts/100/pay").getByRole("link", { name: "It had no effect" }).click();
+  await page.getByLabel("Reason").fill("no payment");
+  await page.getByRole("checkbox").check();
+  const button = page.getByRole("button", { name: "Resolve as" });
+  await button.scrollIntoViewIfNeeded();
+  const { x, y } = await button.boundingBox();
+
+  // Deliver the first click's request, but hold back its response, as a slow connection does.
+  let markDelivered;
+  const delivered = new Promise((resolve) => (markDelivered = resolve));
+  const deliver = async (route) => {
+    const request = route.request();
+    const headers = await request.allHeaders();
+    markDelivered(await fetch(request.url(), { method: "POST", headers, body: request.postData(), redirect: "manual" }));
+  };
+  await page.route("**/failed/", deliver, { times: 1 });
+  await page.mouse.click(x + 5, y + 5);
+  assert.equal((await delivered).status, 302);
+  await page.mouse.click(x + 5, y + 5);
+
+  assert.match(await page.locator(".messagelist").innerText(), /^Operation \S+ is resolved as failed/);
+  assert.equal((await pay("impatient", 100)).status, 201);
+}
+
+async function headerOutsideAscii(context) {
+  await pay("olga", 200, "unknown");
+  const page = await signIn(context, "ada");
+  await page.setViewportSize({ width: 390, height: 600 });
+  await row(page, "/carts/200/pay").getByRole("link", { name: "It took effect" }).click();
+  await page.getByLabel("Status").fill("201");
+  await page.getByLabel("Headers").fill("Location: /заказы/7/");
+  await confirm(page, "order 7 is paid");
+  const message = page.locator(".messagelist, #errors");
+  assert.match(await message.innerText(), /'location' is not ASCII/);
+  const { y, height } = await message.boundingBox();
+  assert.ok(y >= 0 && y + height <= 600, "the error is in view");
+  await screenshot(page, "phone-error");
+
+  const location = encodeURI("/заказы/7/");
+  await page.getByLabel("Headers").fill(`Location: ${location}`);
+  await confirm(page, "order 7 is paid");
+  await page.getByText("Retries get your response").waitFor();
+  assert.equal((await pay("olga", 200)).headers.get("Location"), location);
+}
+
+async function longScope(context) {
+  await pay("w".repeat(250), 300, "unknown");
+  const page = await signIn(context, "ada");
+  const overflow = (selector) => page.locator(selector).evaluate((each) => each.scrollWidth - each.clientWidth);
+  for (const width of [1280, 800, 390]) {
+    await page.setViewportSize({ width, height: 800 });
+    assert.deepEqual([await overflow("html"), await overflow(".results")], [0, 0], `the list fits ${width} pixels`);
+  }
+  await row(page, "/carts/300/pay").getByRole("link", { name: "It had no effect" }).click();
+  await page.locator("#consequence").waitFor();
+  assert.equal(await overflow("html"), 0);
 }
 
 (async () => {
   const browser = await launch();
   try {
-    await check(await browser.newContext());
+    for (const scenario of [eachWay, oneCustomer, doubleClick, headerOutsideAscii, longScope]) {
+      if (only && scenario.name !== only) continue;
+      const context = await browser.newContext();
+      const errors = [];
+      context.on("weberror", (error) => errors.push(error.error().message));
+      context.on("response", (response) => response.status() >= 400 && errors.push(response.url()));
+      await scenario(context);
+      assert.deepEqual(errors.filter((error) => !error.endsWith("/favicon.ico")), []);
+      await context.close();
+    }
   } finally {
     await browser.close();
   }

@@ -5,7 +5,8 @@ Only the admin imports this module. To add the page to another site, call
 """
 
 import json
-from typing import TYPE_CHECKING, Any, Literal
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
 
 from django import forms
 from django.apps.registry import Apps
@@ -13,27 +14,27 @@ from django.conf import settings as django_settings
 from django.contrib import admin, messages
 from django.core.exceptions import PermissionDenied
 from django.core.paginator import Paginator
-from django.db import connections, models
+from django.db import Error, connections, models, transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, re_path, reverse
 
 import oncekey
-from oncekey._errors import describe_cause
+from oncekey._errors import describe, describe_cause
+from oncekey.django._search import PAGE_SIZE, find_page, find_records, parse_query, readable
 from oncekey.django._settings import configuration
 
 __all__ = ["UnknownOperation", "UnknownOperationAdmin"]
 
-_PAGE_SIZE = 100
-
 _STALE = (
-    "Nothing was changed. Since that page was loaded, operation {id} has received an outcome, or another attempt has "
-    "begun. If it is listed here, check it again."
+    "Nothing was changed. Since that page was loaded, operation {id} has expired, received another outcome or begun "
+    "another attempt. Search for its ID, and check it again."
 )
 _RESOLVED = {
     "completed": "Operation {id} is resolved as completed. Retries get your response.",
     "failed": "Operation {id} is resolved as failed. The next retry executes it.",
 }
+_REPEATED = " You sent the form more than once, and this was the result of the first time."
 
 if TYPE_CHECKING:
     _ModelAdmin = admin.ModelAdmin["UnknownOperation"]
@@ -52,6 +53,10 @@ class UnknownOperation(models.Model):
         managed = False
 
 
+class _StaleError(Exception):
+    """The operation has changed since the operator saw it."""
+
+
 class _FailedForm(forms.Form):
     reason = forms.CharField(
         max_length=1000,
@@ -60,20 +65,16 @@ class _FailedForm(forms.Form):
     )
     is_confirmed = forms.BooleanField(label="The request is no longer running, and it had no effect.")
 
-    def response(self) -> dict[str, Any]:
-        """Returns the arguments of `oncekey.resolve` that describe the response."""
-        return {}
-
 
 class _CompletedForm(_FailedForm):
     status = forms.IntegerField(min_value=200, max_value=599, help_text="The HTTP status, such as 201.")
     headers = forms.CharField(
         required=False,
         initial="Content-Type: application/json",
-        help_text="One header per line.",
+        help_text="One per line. A replay omits those that describe a single transfer, such as Date or Content-Length.",
         widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 2}),
     )
-    body = forms.CharField(required=False, widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 6}))
+    body = forms.CharField(required=False, strip=False, widget=forms.Textarea({"class": "vLargeTextField", "rows": 6}))
     is_confirmed = forms.BooleanField(
         label="The request took effect or was refunded, and this is the response for its caller."
     )
@@ -82,30 +83,28 @@ class _CompletedForm(_FailedForm):
 
     def clean_headers(self) -> dict[str, list[str]]:
         headers: dict[str, list[str]] = {}
-        for line in filter(str.strip, self.cleaned_data["headers"].splitlines()):
+        for line in filter(str.strip, self.cleaned_data["headers"].split("\n")):
             name, colon, value = line.partition(":")
             if not colon:
                 raise forms.ValidationError("Write each header as “Name: value”.")
             headers.setdefault(name.strip().lower(), []).append(value.strip())
         return headers
 
-    def clean_body(self) -> bytes:
-        """Returns the body, and checks that it is valid if it is declared as JSON.
-
-        Every retry would get a typing error.
-        """
+    def clean_body(self) -> bytes | None:
+        """Returns the body, and checks it against the status and the type. Every retry would get a typing error."""
         body: str = self.cleaned_data["body"].replace("\r\n", "\n")
         content_type = self.cleaned_data.get("headers", {}).get("content-type", [""])[0]
-        is_json = content_type.partition(";")[0].strip().lower().endswith(("/json", "+json"))
-        if is_json and self.cleaned_data.get("status") not in (204, 304):
+        if self.cleaned_data.get("status") in (204, 304):
+            if body.strip():
+                raise forms.ValidationError("A response with this status has no body. Clear it, or change the status.")
+        elif content_type.partition(";")[0].strip().lower().endswith(("/json", "+json")):
             try:
-                json.loads(body)
+                json.dumps(json.loads(body), allow_nan=False)  # Python reads NaN, which clients do not.
             except ValueError as error:
                 raise forms.ValidationError(f"The Content-Type is JSON, but the body is not: {error}.") from None
-        return body.encode()
-
-    def response(self) -> dict[str, Any]:
-        return {name: self.cleaned_data[name] for name in ("status", "headers", "body")}
+        elif body and not content_type and "headers" in self.cleaned_data:
+            raise forms.ValidationError("A body needs a Content-Type among the headers.")
+        return body.encode() or None
 
 
 @admin.register(UnknownOperation)
@@ -135,67 +134,69 @@ class UnknownOperationAdmin(_ModelAdmin):
     def get_urls(self) -> list[URLPattern]:
         resolution = r"^(?P<operation_id>[0-9a-f-]{36})/(?P<version>-?[0-9.]+)/(?P<outcome>completed|failed)/$"
         protect = self.admin_site.admin_view  # `admin_view` checks the login and the CSRF token, and forbids caching.
+        # Commit a resolution inside the view. `ATOMIC_REQUESTS` would commit it after its success has been reported.
+        resolve_view = protect(self.resolve_view)
+        for alias in connections:
+            resolve_view = transaction.non_atomic_requests(alias)(resolve_view)
         return [
             re_path(r"^$", protect(self.changelist_view), name="oncekey_unknownoperation_changelist"),
-            re_path(resolution, protect(self.resolve_view), name="oncekey_unknownoperation_resolve"),
+            re_path(resolution, resolve_view, name="oncekey_unknownoperation_resolve"),
         ]
 
     def changelist_view(self, request: HttpRequest, extra_context: dict[str, Any] | None = None) -> HttpResponse:
         if not self.has_view_permission(request):
             raise PermissionDenied
-        context = {"title": "Unknown operations", **(extra_context or {})}
-        include_errors = request.GET.get("status") == "5xx"
+        term, include_errors = parse_query(request.GET.get("q", "")), request.GET.get("status") == "5xx"
+        context: dict[str, Any] = {"title": "Unknown operations", **(extra_context or {})}
+        context |= {"query": readable(term), "include_errors": include_errors}
+        # Let Django parse the page's number before the count is known.
+        number = Paginator(range(2**31), PAGE_SIZE).get_page(request.GET.get("page")).number
         try:
-            operations = oncekey.list_unknown(_connection(), include_errors=include_errors)
-        except oncekey.ConfigurationError as error:
-            return self._render(request, "oncekey/unknown_operations.html", {**context, "error": error})
-        query = request.GET.get("q", "").strip()
-        found = [(each, _version(each), describe_cause(each.cause)) for each in operations if _matches(each, query)]
-        page = Paginator(found, _PAGE_SIZE).get_page(request.GET.get("page"))
-        context |= {"page": page, "query": query, "include_errors": include_errors}
+            # Let every search include the recorded 5xx. Someone who looks for an order does not know how it failed.
+            count, operations = find_page(term, number, include_errors or bool(term))
+            records = find_records(term) if term else []
+        except (oncekey.ConfigurationError, Error) as error:
+            return self._render(request, "oncekey/unknown_operations.html", {**context, "error": describe(error)})
+        context["page"] = Paginator(range(count), PAGE_SIZE).get_page(number)
+        context["operations"] = [_shown(vars(each), version=_version(each)) for each in operations]
+        context["records"] = [_shown(each, lease_end=datetime.fromisoformat(each["deadline"])) for each in records]
         return self._render(request, "oncekey/unknown_operations.html", context)
 
-    def resolve_view(
-        self, request: HttpRequest, operation_id: str, version: str, outcome: Literal["completed", "failed"]
-    ) -> HttpResponse:
+    def resolve_view(self, request: HttpRequest, operation_id: str, version: str, outcome: str) -> HttpResponse:
         if not self.has_view_permission(request):
             raise PermissionDenied
-        operation = _find(operation_id, version)
-        if operation is None:
-            return self._back_to_list(request, _STALE.format(id=operation_id), messages.ERROR)
-
         form_class = _CompletedForm if outcome == "completed" else _FailedForm
         form = form_class(request.POST if request.method == "POST" else None)
-        if form.is_valid():
-            author = {"reason": form.cleaned_data["reason"], "operator": request.user.get_username()}
-            try:
-                is_resolved = oncekey.resolve(_connection(), operation, outcome, **author, **form.response())
-            except ValueError as error:
-                form.add_error(None, f"Nothing was changed, because {error}.")
-            else:
-                if is_resolved:
-                    return self._back_to_list(request, _RESOLVED[outcome].format(id=operation_id), messages.SUCCESS)
-                return self._back_to_list(request, _STALE.format(id=operation_id), messages.ERROR)
-
         config = configuration()
-        context = {
-            "title": f"Resolve as {outcome}",
-            "operation": operation,
-            "cause": describe_cause(operation.cause),
-            "outcome": outcome,
-            "form": form,
-            "needs_key": config.covers(request.path_info) and config.settings.requires_key("POST"),
-        }
+        context = {"title": f"Resolve as {outcome}", "outcome": outcome, "form": form, "id": operation_id}
+        context["needs_key"] = config.covers(request.path_info) and config.settings.requires_key("POST")
+        # Compare the cause that the form showed too, because an attempt that outlasts its lease can still change it.
+        seen = (operation_id, version, request.POST.get("cause"))
+        try:
+            if form.is_valid():
+                arguments = {name: value for name, value in form.cleaned_data.items() if name != "is_confirmed"}
+                try:
+                    is_first = _resolve(*seen, outcome=outcome, operator=request.user.get_username(), **arguments)
+                    message = _RESOLVED[outcome].format(id=operation_id) + ("" if is_first else _REPEATED)
+                    return self._back_to_list(request, message, messages.SUCCESS)
+                except ValueError as error:
+                    form.add_error(None, f"Nothing was changed, because {error}.")
+            context["operation"] = _shown(vars(_find(*seen)))
+        except _StaleError:
+            return self._back_to_list(request, _STALE.format(id=operation_id), messages.ERROR)
+        except (oncekey.OncekeyError, Error) as error:
+            context["error"] = describe(error)
         return self._render(request, "oncekey/resolve_operation.html", context)
 
     def _render(self, request: HttpRequest, template: str, context: dict[str, Any]) -> HttpResponse:
         request.current_app = self.admin_site.name
+        context["list_parameters"] = request.GET.urlencode()  # Every link keeps the search and the page's number.
         return TemplateResponse(request, template, {**self.admin_site.each_context(request), **context})
 
     def _back_to_list(self, request: HttpRequest, message: str, level: int) -> HttpResponse:
         self.message_user(request, message, level)
         url = reverse("admin:oncekey_unknownoperation_changelist", current_app=self.admin_site.name)
-        return HttpResponseRedirect(url)
+        return HttpResponseRedirect(f"{url}?{request.GET.urlencode()}".removesuffix("?"))
 
 
 def _is_public_schema(request: HttpRequest) -> bool:
@@ -208,12 +209,11 @@ def _is_public_schema(request: HttpRequest) -> bool:
     return all(getattr(holder, "schema_name", public) == public for holder in holders)
 
 
-def _connection() -> object:
-    return connections[configuration().alias]
-
-
-def _matches(operation: oncekey.UnknownOperation, query: str) -> bool:
-    return any(query in text for text in (str(operation.id), operation.scope, operation.route, operation.path))
+def _shown(record: dict[str, Any], **more: object) -> dict[str, Any]:
+    """Returns a record's values for a template."""
+    texts = {"scope": record["scope"], "request": f"{record['method']} {record['path']}".strip()}
+    texts["explanation"] = describe_cause(record.get("cause", ""))
+    return record | more | {name: readable(text) for name, text in texts.items()}
 
 
 def _version(operation: oncekey.UnknownOperation) -> str:
@@ -226,8 +226,26 @@ def _version(operation: oncekey.UnknownOperation) -> str:
     return f"{operation.claim_no}.{operation.recorded_at:%Y%m%d%H%M%S%f}"
 
 
-def _find(operation_id: str, version: str) -> oncekey.UnknownOperation | None:
-    for operation in oncekey.list_unknown(_connection(), include_errors="." in version):
-        if (str(operation.id), _version(operation)) == (operation_id, version):
+def _find(operation_id: str, version: str, cause: str | None) -> oncekey.UnknownOperation:
+    """Returns the operation as the operator saw it, or raises `_StaleError`."""
+    for operation in find_page(operation_id, 1, include_errors="." in version)[1]:
+        if (str(operation.id), _version(operation)) == (operation_id, version) and cause in (None, operation.cause):
             return operation
-    return None
+    raise _StaleError
+
+
+def _resolve(operation_id: str, version: str, cause: str | None, **arguments: Any) -> bool:
+    """Calls `oncekey.resolve` once, however often a form is sent. Returns whether this was the first time."""
+    is_first = False
+
+    def apply(database: object) -> None:
+        nonlocal is_first
+        is_first = True
+        if not oncekey.resolve(database, _find(operation_id, version, cause), **arguments):
+            raise _StaleError
+
+    # After a double click, the browser shows only the second response. Without `once`, that request would find the
+    # operation changed, and report that nothing was done. `once` stores only a hash of a key that is bytes.
+    key, database = repr((operation_id, version, arguments)).encode(), connections[configuration().alias]
+    oncekey.once(database, apply, scope="Django's admin", key=key, join=True, sweep_interval=None)
+    return is_first

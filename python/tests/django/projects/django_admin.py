@@ -1,12 +1,17 @@
 """A project with Django's admin, and the tests of oncekey's page in it. It needs an empty database.
 
-Without arguments, it runs the tests. With a port, it serves the admin for the browser test, with the superuser `root`.
+Without arguments, it runs the tests. With a port, it serves the admin for the browser test, with two superusers.
 """
 
+import json
 import os
 import re
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from datetime import timedelta
+from html import unescape
 from typing import Any
 from unittest import mock
 from uuid import uuid4
@@ -14,6 +19,7 @@ from uuid import uuid4
 import django
 from django.conf import settings
 from django.core.management import call_command
+from prometheus_client import REGISTRY
 from psycopg.conninfo import conninfo_to_dict
 
 parameters = conninfo_to_dict(os.environ["DATABASE_URL"])
@@ -55,12 +61,15 @@ django.setup()
 from django.contrib import admin  # noqa: E402
 from django.contrib.auth.models import Permission, User  # noqa: E402
 from django.core.checks import run_checks  # noqa: E402
-from django.db import connection  # noqa: E402
+from django.db import connection, connections, transaction  # noqa: E402
+from django.http import HttpRequest, HttpResponse  # noqa: E402
 from django.test import Client, TestCase, override_settings  # noqa: E402
 from django.urls import path  # noqa: E402
 
 import oncekey  # noqa: E402
+from oncekey.django import idempotent  # noqa: E402
 from oncekey.django.admin import UnknownOperation, UnknownOperationAdmin  # noqa: E402
+from tests.support.harness import wait_until  # noqa: E402
 
 
 class OpenSite(admin.AdminSite):
@@ -70,9 +79,16 @@ class OpenSite(admin.AdminSite):
         return True
 
 
+@transaction.non_atomic_requests
+@idempotent(mode="at_most_once", scope=lambda request: request.headers["X-User"])
+def pay(request: HttpRequest, order: int) -> HttpResponse:
+    """Lets the browser test create operations with the outcome that it asks for, and see what their retries get."""
+    return HttpResponse(status=201, headers={"Oncekey-Outcome": request.headers.get("X-Outcome", "completed")})
+
+
 open_site = OpenSite(name="open")
 open_site.register(UnknownOperation, UnknownOperationAdmin)
-urlpatterns = [path("admin/", admin.site.urls), path("open/", open_site.urls)]
+urlpatterns = [path("admin/", admin.site.urls), path("open/", open_site.urls), path("carts/<int:order>/pay", pay)]
 
 LIST = "/admin/oncekey/unknownoperation/"
 FAILED = {"reason": "no such order", "is_confirmed": "on"}
@@ -85,10 +101,10 @@ def sql(statement: str, *parameters: object) -> list[Any]:
         return cursor.fetchall() if cursor.description else []
 
 
-def lose(key: str, path: str = "/payments", namespace: str = "shop") -> str:
+def lose(key: str, path: str = "/payments", namespace: str = "shop", scope: str = "7") -> str:
     """Leaves the record of a request whose process has died. Returns the start of the URLs that resolve it."""
-    claim = "oncekey.claim('7', %s, sha256(''), namespace => %s, method => 'POST', path => %s, lease => '1 hour')"
-    [(operation_id,)] = sql(f"SELECT operation_id FROM {claim}", key, namespace, path)
+    claim = "oncekey.claim(%s, %s, sha256(''), namespace => %s, method => 'POST', path => %s, lease => '1 hour')"
+    [(operation_id,)] = sql(f"SELECT operation_id FROM {claim}", scope, key, namespace, path)
     end_lease = "UPDATE oncekey.idempotency_keys SET deadline = now() WHERE id = %s RETURNING claim_no"
     return f"{LIST}{operation_id}/{sql(end_lease, operation_id)[0][0]}/"
 
@@ -101,6 +117,16 @@ def record_error(key: str, lease: str | None) -> None:
     sql("SELECT oncekey._complete_raw(%s, %s, 500, '', '')", operation_id, token if lease else None)
 
 
+def start(key: str) -> str:
+    """Leaves the record of a request whose lease has not ended, and returns its ID."""
+    claim = "oncekey.claim('7', %s, sha256(''), namespace => 'shop', lease => '1 hour')"
+    return str(sql(f"SELECT operation_id FROM {claim}", key)[0][0])
+
+
+def id_of(url: str) -> str:
+    return url.removeprefix(LIST)[:36]
+
+
 def audit_log() -> list[tuple[str, str]]:
     return sql("SELECT entry #>> '{operator,name}', entry #>> '{change,after}' FROM oncekey.idempotency_audit")
 
@@ -109,6 +135,14 @@ class Page(TestCase):
     def setUp(self) -> None:
         self.client.force_login(User.objects.create_superuser("ada"))
         self.url = lose("secret-key")
+
+    def links(self, **parameters: str) -> list[str]:
+        """Returns the list's links that resolve an operation."""
+        page = self.client.get(LIST, parameters).content.decode()
+        return [unescape(link) for link in re.findall(r'href="([^"]+/(?:completed|failed)/[^"]*)"', page)]
+
+    def found(self, query: str) -> set[str]:
+        return {id_of(link) for link in self.links(q=query)}
 
     def test_project_needs_no_migration_and_gets_no_permissions(self) -> None:
         assert run_checks() == []
@@ -149,6 +183,124 @@ class Page(TestCase):
         self.assertContains(found, last)
         self.assertNotContains(found, self.url)
 
+    def test_search_selects_what_was_meant(self) -> None:
+        guid = "8f14e45f-ceea-467f-a0e6-1c2d3e4f5a6b"
+        scopes = ["17", "7 ", '["acme","7"]', '["acme","8"]', '["zeta","8"]', "a  b", "a\u202eb", r"a\u{202e}b", guid]
+        ids = {scope: id_of(lose("k", "/payments", scope=scope)) for scope in scopes}
+        ids |= {"7": id_of(self.url), "order 9": id_of(lose("k", "/orders/9/pay", scope="x"))}
+        ids["order 91"] = id_of(lose("k", "/orders/91/pay", scope="y"))
+        for query, expected in [
+            ("7", ["7"]),
+            (" 7\xa0", ["7"]),
+            ('"17"', ["17"]),
+            (r"7\u{20}", ["7 "]),
+            ("1", []),
+            ("9", []),
+            ("%", []),
+            ("\0", []),
+            (r"\u{d800}", []),
+            ('["acme", 7]', ['["acme","7"]']),
+            ("acme", ['["acme","7"]', '["acme","8"]']),
+            ("8", ['["acme","8"]', '["zeta","8"]']),
+            ("a b", ["a  b"]),
+            ("a\u202eb", ["a\u202eb"]),
+            (r"a\u{202e}b", ["a\u202eb"]),
+            (r"a\u{5c}u{202e}b", [r"a\u{202e}b"]),
+            (guid.upper(), [guid]),
+            (ids["17"].upper(), ["17"]),
+            (f'"{ids["17"]}"', ["17"]),
+            (ids["17"][:8], ["17"]),
+            ("/orders/9", ["order 9"]),
+            ("POST /orders/9/pay", ["order 9"]),
+            ("/orders/", ["order 9", "order 91"]),
+        ]:
+            assert self.found(query) == {ids[name] for name in expected}, query
+
+    def test_search_finds_a_recorded_error_without_its_box(self) -> None:
+        record_error("charged", "1 hour")
+        [operation_id] = self.found("/charged")
+        assert self.found(operation_id) == {operation_id}
+        assert self.found("7") == {operation_id, id_of(self.url)}
+        self.assertNotContains(self.client.get(LIST, {"q": operation_id}), "is not listed")
+
+    def test_search_says_why_an_operation_is_not_listed(self) -> None:
+        running, completed, failed = start("running"), lose("completed"), lose("failed")
+        self.client.post(f"{completed}completed/", COMPLETED)
+        self.client.post(f"{failed}failed/", FAILED)
+        for query, reason in [
+            (running.upper(), "its lease has not ended"),
+            ("7", "its lease has not ended"),
+            (id_of(completed), "has the status 201"),
+            (id_of(failed), "it has failed"),
+            (id_of(lose("k", namespace="default")), "No unknown operation or recorded 5xx matches"),
+            ("8", "No unknown operation or recorded 5xx matches"),
+        ]:
+            self.assertContains(self.client.get(LIST, {"q": query}), reason, count=1)
+
+    def test_role_needs_only_the_functions(self) -> None:
+        role, running = f"shop_{uuid4().hex}", start("running")
+        sql(f"CREATE ROLE {role}")
+        sql(f"GRANT USAGE ON SCHEMA oncekey TO {role}")
+        sql(f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}")
+        sql(f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {role}")
+        sql(f"SET LOCAL ROLE {role}")
+        assert self.found("7") == {id_of(self.url)}
+        self.assertContains(self.client.get(LIST, {"q": running}), "is listed only after its lease")
+        for _ in range(2):
+            self.assertNotContains(self.client.post(f"{self.url}failed/", FAILED, follow=True), "Nothing was changed")
+
+    def test_list_is_as_it_was_after_a_resolution(self) -> None:
+        for number in range(101):
+            record_error(str(number), "1 hour")
+        second_page = {"q": "7", "status": "5xx", "page": "2"}
+        url = f"{LIST}?q=7&status=5xx&page=2"
+        _, first, _, last = self.links(**second_page)
+        assert f'href="{url}">Cancel' in unescape(self.client.get(first).content.decode())
+        assert self.client.post(first, FAILED).url == url
+        assert self.client.get(first).url == url
+        assert self.links(**second_page)[1:] == [last]
+        self.assertContains(self.client.post(last, FAILED, follow=True), "1\u2013100 of 100")
+        for page in ("0", "-1", "x", "9" * 30):
+            assert len(self.links(**second_page | {"page": page})) == 200
+
+    def test_invisible_characters_are_escaped(self) -> None:
+        url = lose("k", "/a\u2066b", scope=" Zoë\u202e\xa01")
+        for page in (LIST, f"{url}failed/"):
+            response = self.client.get(page)
+            self.assertContains(response, r"\u{20}Zoë\u{202e}\u{a0}1")
+            self.assertContains(response, r"POST /a\u{2066}b")
+            self.assertNotContains(response, "\u202e")
+
+    def test_repeated_form_gets_its_first_result(self) -> None:
+        url = f"{self.url}completed/"
+        self.assertNotContains(self.client.post(url, COMPLETED, follow=True), "more than once")
+        repeat = self.client.post(url, COMPLETED, follow=True)
+        self.assertContains(repeat, "is resolved as completed. Retries get your response. You sent the form more than")
+        self.assertContains(self.client.post(url, {**COMPLETED, "body": "8"}, follow=True), "Nothing was changed")
+        self.client.force_login(User.objects.create_superuser("bob"))
+        self.assertContains(self.client.post(url, COMPLETED, follow=True), "Nothing was changed")
+        assert audit_log() == [("ada", "completed")]
+
+    def test_database_error_keeps_the_form_and_claims_no_result(self) -> None:
+        sql("ALTER TABLE oncekey.idempotency_keys RENAME TO gone")
+        listing = self.client.get(LIST)
+        self.assertContains(listing, "cannot be listed. ProgrammingError")
+        self.assertNotContains(listing, "No operation")
+        self.assertContains(self.client.get(f"{self.url}completed/"), "cannot be read")
+        form = self.client.post(f"{self.url}completed/", COMPLETED)
+        self.assertContains(form, "may or may not have been saved")
+        self.assertContains(form, 'value="no such order"')
+
+    def test_response_is_stored_as_it_was_typed(self) -> None:
+        for key, headers, body, expected_headers in [
+            ("spaces", "Content-Type: text/csv", " é\n", {"content-type": "text/csv"}),
+            ("empty", "", "", {}),
+        ]:
+            self.client.post(f"{lose(key)}completed/", {**COMPLETED, "headers": headers, "body": body})
+            claim = "oncekey.claim('7', %s, sha256(''), namespace => 'shop')"
+            [(stored_headers, stored_body)] = sql(f"SELECT headers::text, convert_from(body, 'UTF8') FROM {claim}", key)
+            assert (json.loads(stored_headers), stored_body) == (expected_headers, body)
+
     def test_resolution_records_the_response_and_who_acted(self) -> None:
         form = {
             **COMPLETED,
@@ -161,8 +313,7 @@ class Page(TestCase):
         assert (replay, audit_log()) == ([(201, "https://shop.test/7", "a\nb")], [("ada", "completed")])
 
     def error_links(self, path: str) -> list[str]:
-        page = self.client.get(LIST, {"q": path, "status": "5xx"}).content.decode()
-        return re.findall(r'href="([^"]+/(?:completed|failed)/)"', page)
+        return self.links(q=path, status="5xx")
 
     def test_recorded_error_is_listed_on_request_and_resolved_as_it_was_seen(self) -> None:
         record_error("charged", "1 hour")
@@ -191,9 +342,14 @@ class Page(TestCase):
             ({"status": "99"}, "greater than or equal to 200"),
             ({"body": "{id: 7}"}, "the body is not"),
             ({"headers": "Location"}, "Name: value"),
-            ({"headers": "a b: c"}, "Nothing was changed"),
+            ({"headers": "Content-Type: text/plain\na b: c"}, "invalid header"),
+            ({"headers": "Content-Type: text/plain\nLink: a\u2028b: c"}, "is not ASCII"),
+            ({"headers": ""}, "needs a Content-Type"),
+            ({"body": "[NaN]"}, "the body is not"),
+            ({"status": "204"}, "has no body"),
         ]:
-            self.assertContains(self.client.post(f"{self.url}completed/", {**COMPLETED, **change}), message)
+            page = self.client.post(f"{self.url}completed/", {**COMPLETED, **change}).content.decode()
+            assert message in page.partition('id="consequence"')[0], change
         self.assertContains(self.client.post(f"{self.url}failed/", {"reason": "none"}), "This field is required")
         assert audit_log() == []
 
@@ -213,9 +369,21 @@ class Page(TestCase):
         for send in (self.client.get, self.client.post):
             self.assertContains(send(f"{self.url}failed/", FAILED, follow=True), "Nothing was changed")
         # The later attempt can also begin between the view's two statements.
-        with mock.patch("oncekey.list_unknown", return_value=[listed]):
+        with mock.patch("oncekey.django.admin.find_page", return_value=(1, [listed])):
             self.assertContains(self.client.post(f"{self.url}failed/", FAILED, follow=True), "Nothing was changed")
         assert audit_log() == [("bob", "failed")]
+
+    def test_form_is_stale_once_the_attempt_reports_another_cause(self) -> None:
+        def open_form() -> dict[str, str]:
+            page = self.client.get(f"{self.url}failed/").content.decode()
+            return FAILED | dict(re.findall(r'type="hidden" name="(\w+)" value="([^"]*)"', page))
+
+        form = open_form()
+        claim = "'lease:' || id || ':' || encode(token, 'hex')::uuid"
+        finish = f"oncekey.finish({claim}, 'unknown', NULL, NULL, NULL, 'upstream status 502')"
+        assert sql(f"SELECT {finish} FROM oncekey.idempotency_keys") == [(True,)]
+        self.assertContains(self.client.post(f"{self.url}failed/", form, follow=True), "Nothing was changed")
+        self.assertContains(self.client.post(f"{self.url}failed/", open_form(), follow=True), "retry executes it")
 
     @override_settings(AUTHENTICATION_BACKENDS=["django.contrib.auth.backends.AllowAllUsersModelBackend"])
     def test_nobody_but_an_active_superuser_gets_in(self) -> None:
@@ -264,10 +432,48 @@ class Page(TestCase):
             self.assertContains(self.client.get(LIST), "the schema other is missing")
 
 
+class Commit(unittest.TestCase):
+    """Tests that need real commits, and therefore clean up by hand."""
+
+    def setUp(self) -> None:
+        self.addCleanup(sql, "TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_audit, auth_user CASCADE")
+        self.user, self.url = User.objects.create_superuser("ada"), f"{lose('secret-key')}failed/"
+
+    def signed_in(self) -> Client:
+        client = Client(raise_request_exception=False)
+        client.force_login(self.user)
+        return client
+
+    def test_failed_commit_is_not_reported_as_a_success(self) -> None:
+        # A deferred constraint fails only at the commit.
+        sql("CREATE TABLE nothing (id uuid PRIMARY KEY)")
+        self.addCleanup(sql, "DROP TABLE nothing CASCADE")
+        sql("ALTER TABLE oncekey.idempotency_audit ADD FOREIGN KEY (id) REFERENCES nothing INITIALLY DEFERRED")
+        client = self.signed_in()
+        response = client.post(self.url, FAILED)
+        assert b"is resolved" not in client.get(LIST).content
+        assert b"may or may not have been saved" in response.content
+
+    def test_overlapping_repeats_both_get_the_result(self) -> None:
+        def send(client: Client) -> bytes:
+            with closing(connections["default"]):
+                return client.post(self.url, FAILED, follow=True).content
+
+        clients = [self.signed_in(), self.signed_in()]
+        patient = {**settings.ONCEKEY, "DUPLICATE_WAIT": timedelta(minutes=1)}
+        with override_settings(ONCEKEY=patient), ThreadPoolExecutor(2) as threads, transaction.atomic():
+            sql("SELECT FROM oncekey.idempotency_keys FOR UPDATE")
+            pages = threads.map(send, clients)
+            wait_until("the repeat to wait", lambda: REGISTRY.get_sample_value("oncekey_waiters"))
+        assert [b"is resolved as failed" in page for page in pages] == [True, True]
+        assert audit_log() == [("ada", "failed")]
+
+
 if __name__ == "__main__":
     call_command("migrate", verbosity=0)
     if len(sys.argv) > 1:
-        User.objects.create_superuser("root", password="secret")
+        for name in ("root", "ada"):
+            User.objects.create_superuser(name, password="secret")
         call_command("runserver", sys.argv[1], use_reloader=False, insecure_serving=True)
     else:
         unittest.main()
