@@ -103,7 +103,6 @@ fn check_admin_tokens(config: &Config, report: &mut Report) {
         Ok(tokens) => tokens,
         Err(error) => return report.fail("admin token", error, "store the token in the configured variable or file"),
     };
-    let loopback = config.settings.admin_listen.ip().is_loopback();
     let (has_write, has_read) = (tokens.read_write.is_some(), tokens.read_only.is_some());
     if let Err(error) = admin_access(tokens, None) {
         return report.fail("admin token", error, "use different values for admin.token and admin.read_token");
@@ -112,13 +111,7 @@ fn check_admin_tokens(config: &Config, report: &mut Report) {
         (true, true) => report.ok("admin token", "both tokens are readable"),
         (true, false) => report.ok("admin token", "the token is readable"),
         (false, true) => report.ok("admin token", "only admin.read_token is set; the admin API is read-only"),
-        (false, false) if loopback => {
-            report.ok("admin token", "not set; `serve` prints a temporary one if it runs in a terminal")
-        }
-        (false, false) => {
-            let found = "not set; the listener serves health and metrics only";
-            report.warn("admin token", found, Some("set admin.token to use the dashboard and the admin API"));
-        }
+        (false, false) => report.ok("admin token", "not set; the dashboard works only in a terminal, on loopback"),
     }
 }
 

@@ -13,15 +13,13 @@ OTHER_HOST: str  # The detail of `key-reused` for a key that was used at another
 
 class Request:
     def __init__(self, method: str, path: str, query: str, headers: _Headers, body: bytes, max_size: int) -> None: ...
+    def add_host(self, recipe: str) -> str:
+        """Returns the recipe with the request's host name, if it has one."""
     def fingerprint(self, recipe: str) -> bytes | None:
         """Returns the 32-byte fingerprint, or None if the body decompresses to more than `max_size` bytes."""
 
-class Host:
-    def __init__(self, request: Request) -> None: ...
-    def add_to(self, recipe: str) -> str:
-        """Returns the recipe with this host's name, if it has one."""
-    def matches(self, recipe: str) -> bool:
-        """Returns whether a request to this host may use a record with this recipe."""
+def matches_host(own: str, recorded: str) -> bool:
+    """Returns whether a request with the recipe `own` may use a record with the recipe `recorded`."""
 
 class KeySources:
     def __init__(self, key_from: Sequence[str]) -> None: ...

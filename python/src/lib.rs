@@ -11,7 +11,7 @@ mod _core {
     use std::time::Duration;
 
     use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
-    use oncekey_core::fingerprint::{self, Body, RequestParts};
+    use oncekey_core::fingerprint::{Body, Host, RequestParts};
     use oncekey_core::policy::{RecordingPolicy, ResponseClass, Specificity, StatusSet, merge_status_lists};
     use oncekey_core::problem::{Code, ProblemFormat, Profile};
     use oncekey_core::response::{self, recorded_lines, strip_reserved};
@@ -93,29 +93,20 @@ mod _core {
             Ok(Self { method: method.parse().map_err(invalid)?, path, query, headers: map, body, max_size })
         }
 
+        fn add_host(&self, recipe: &str) -> PyResult<String> {
+            Ok(recipe.parse::<Recipe>().map_err(invalid)?.with_host(&Host::of(None, &self.headers)).to_string())
+        }
+
         fn fingerprint(&self, recipe: &str) -> PyResult<Option<Vec<u8>>> {
             let recipe = recipe.parse().map_err(invalid)?;
             Ok(self.with_parts(|parts| Fingerprint::compute(parts, &recipe).digest().to_vec()))
         }
     }
 
-    #[pyclass(frozen)]
-    struct Host(fingerprint::Host);
-
-    #[pymethods]
-    impl Host {
-        #[new]
-        fn new(request: &Request) -> Self {
-            Self(fingerprint::Host::of(None, &request.headers))
-        }
-
-        fn add_to(&self, recipe: &str) -> PyResult<String> {
-            Ok(Recipe::from_str(recipe).map_err(invalid)?.with_host(&self.0).to_string())
-        }
-
-        fn matches(&self, recipe: &str) -> PyResult<bool> {
-            Ok(self.0.matches(&Recipe::from_str(recipe).map_err(invalid)?.host()))
-        }
+    #[pyfunction]
+    fn matches_host(own: &str, recorded: &str) -> PyResult<bool> {
+        let [own, recorded] = [own, recorded].map(|recipe| recipe.parse::<Recipe>().map_err(invalid));
+        Ok(own?.host().matches(&recorded?.host()))
     }
 
     #[pyclass(frozen)]

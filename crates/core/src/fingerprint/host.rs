@@ -6,11 +6,9 @@
 use std::net::IpAddr;
 
 use http::header::HOST;
-use http::{HeaderMap, HeaderName, Uri};
+use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 
 use crate::Scope;
-
-static FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
 /// A recipe lists a host among its headers, as this prefix and a digest of the names. Every release can therefore
 /// store the recipe and compute its fingerprint.
@@ -30,6 +28,7 @@ pub enum Host {
 
 impl Host {
     /// Identifies the host of a request.
+    #[expect(clippy::missing_panics_doc, reason = "no input causes the panic")]
     pub fn of(uri: Option<&Uri>, headers: &HeaderMap) -> Self {
         Self::names(uri, headers).map_or(Self::Unnamed, |names| {
             let entry = [PREFIX, &Scope::digest(names.as_bytes())[..32]].concat();
@@ -43,10 +42,10 @@ impl Host {
     /// The application may read either header, and a client may be able to forge the other. So the list keeps the order
     /// of the names, and starts with an empty one if `Host` is an address.
     pub fn names(uri: Option<&Uri>, headers: &HeaderMap) -> Option<String> {
-        let host = headers.get(HOST).map(|host| host.as_bytes()).or_else(|| Some(uri?.host()?.as_bytes()));
-        let forwarded = headers.get_all(&FORWARDED_HOST).iter().flat_map(|line| line.as_bytes().split(|c| *c == b','));
+        let host = headers.get(HOST).map(HeaderValue::as_bytes).or_else(|| Some(uri?.host()?.as_bytes()));
+        let lines = headers.get_all("x-forwarded-host").iter();
         let mut names = vec![host.and_then(name).unwrap_or_default()];
-        names.extend(forwarded.filter_map(name));
+        names.extend(lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).filter_map(name));
         names.dedup();
         (names != [""]).then(|| names.join(", "))
     }

@@ -268,9 +268,7 @@ pub enum BuildError {
     #[error("invalid operations path {0:?}; use an ASCII path that starts with `/` and does not end with `/`")]
     OperationsPath(String),
     /// The store's settings lose records, and [`OncekeyBuilder::accept_best_effort`] was not called.
-    #[error(
-        "the store can lose records, and retries would then execute again: {0}. Change that, or call `accept_best_effort`"
-    )]
+    #[error("the store can lose records, so retries could run again: {0}. Change that, or call `accept_best_effort`")]
     BestEffort(String),
     /// The store is unavailable or misconfigured.
     #[error(transparent)]

@@ -210,15 +210,8 @@ impl KeyedExchange {
             request_digest: self.request_digest.clone(),
         });
         let policy = Arc::clone(&self.route.policy);
-        let call = Call {
-            identity: identity.clone(),
-            fingerprint,
-            host,
-            origin,
-            policy,
-            handler,
-            timers: Arc::clone(&timers),
-        };
+        let call = Call { identity: identity.clone(), fingerprint, host, origin, policy, handler, timers };
+        let timers = Arc::clone(&call.timers);
 
         // If the client disconnects while the engine runs, the request is counted with this label.
         self.outcome = OutcomeLabel::InProgress;

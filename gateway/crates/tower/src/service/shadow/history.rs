@@ -33,30 +33,21 @@ struct FirstRequest {
 
 impl History {
     /// Compares a request with the first one that used its key within `ttl`, or remembers it as the first.
-    pub(super) fn observe(
-        &self,
-        id: OperationId,
-        fingerprint: Fingerprint,
-        host: Host,
-        ttl: Duration,
-    ) -> ShadowOutcome {
+    pub(super) fn observe(&self, id: OperationId, digest: Fingerprint, host: Host, ttl: Duration) -> ShadowOutcome {
         let Generations { current, previous } = &mut *self.0.lock();
         if let Some(first) = current.get(&id).or_else(|| previous.get(&id))
             && first.arrived.elapsed() < ttl
         {
             // After a reload has changed the recipe, the digests cannot be compared.
-            let differs = first.fingerprint.recipe() == fingerprint.recipe() && first.fingerprint != fingerprint;
-            return if differs || !host.matches(&first.host) {
-                ShadowOutcome::KeyReused
-            } else {
-                ShadowOutcome::Repeat
-            };
+            let differs = first.fingerprint.recipe() == digest.recipe() && first.fingerprint != digest;
+            let is_retry = !differs && host.matches(&first.host);
+            return if is_retry { ShadowOutcome::Repeat } else { ShadowOutcome::KeyReused };
         }
         if current.len() >= GENERATION_SIZE {
             std::mem::swap(current, previous);
             current.clear();
         }
-        current.insert(id, FirstRequest { fingerprint, host, arrived: Instant::now() });
+        current.insert(id, FirstRequest { fingerprint: digest, host, arrived: Instant::now() });
         ShadowOutcome::First
     }
 }
