@@ -8,7 +8,7 @@ use oncekey::Once;
 use oncekey_testkit::TEST_TIMEOUT;
 use sqlx::PgPool;
 
-use crate::fixture::{Answer, Driver as _, Shop};
+use crate::fixture::{Answer, Driver as _, Log, Shop};
 use crate::steps::send;
 use crate::telemetry::Metrics;
 
@@ -50,6 +50,23 @@ async fn duplicate_gets_in_progress_after_its_wait() {
         assert!(answer.header("oncekey-operation-id").is_some());
     };
     while_held(&shop, &once, "wait", duplicate).await;
+}
+
+#[tokio::test]
+async fn conflicts_are_logged_with_their_operation_and_without_their_key() {
+    let (shop, log) = (Shop::open().await, Log::capture());
+    let once = shop.once().await.duplicate_wait(Duration::ZERO);
+    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "409 in-progress") };
+    let first = while_held(&shop, &once, "wait", duplicate).await;
+    assert!(send(&once, "k", "wait").await.is_replay());
+    assert_eq!(send(&once, "k", "insert b").await.summary(), "409 key-reused");
+
+    let id = first.header("oncekey-operation-id").unwrap();
+    let message = "INFO oncekey::operation: rejected a request whose key is in use";
+    for code in ["in-progress", "key-reused"] {
+        assert_eq!(log.count(&format!("{message} code={code} route=* operation={id}\n")), 1, "{code}");
+    }
+    assert_eq!(log.count(message), 2);
 }
 
 #[tokio::test]
