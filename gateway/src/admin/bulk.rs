@@ -4,6 +4,7 @@
 //! Finished batches are not rolled back. Changed records no longer match, so repeating a call
 //! resumes it.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use axum::Json;
@@ -45,6 +46,8 @@ struct BulkResolveRequest {
     /// Counts the matches without changing them.
     #[serde(default)]
     dry_run: bool,
+    /// The `versions` of a dry run. Records that are new or have changed since then are skipped.
+    versions: Option<HashSet<String>>,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -60,6 +63,8 @@ struct BulkPurgeRequest {
     /// Counts the matches without changing them.
     #[serde(default)]
     dry_run: bool,
+    /// The `versions` of a dry run. Records that are new or have changed since then are skipped.
+    versions: Option<HashSet<String>>,
 }
 
 /// Resolves the unknown records that match a filter.
@@ -70,11 +75,11 @@ struct BulkPurgeRequest {
     responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
 )]
 pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, body: Body) -> ApiResult<BulkResultView> {
-    let shape = r#"{"filter":{…} or "all":true,"as":…,"response":{…}}, optionally with "reason" or "dry_run": true"#;
+    let shape = r#"{"filter":{…} or "all":true,"as":…,"response":{…}}, optionally with "reason", "versions" or "dry_run": true"#;
     let request: BulkResolveRequest = parse_json(body, shape)?;
     let action = request.state.into_action(request.response)?;
     let filter = action.bulk_filter(request.filter.unwrap_or_default().into_filter(request.all)?)?;
-    run(admin.session(), action, filter, request.dry_run, caller.operator(request.reason)?).await
+    run(admin.session(), action, filter, request.versions, request.dry_run, caller.operator(request.reason)?).await
 }
 
 /// Deletes the records that match a filter. Skips those in the state `processing`.
@@ -83,10 +88,18 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, body: Body)
     responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
 )]
 pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, body: Body) -> ApiResult<BulkResultView> {
-    let shape = r#"{"filter":{…} or "all":true}, optionally with "reason" or "dry_run": true"#;
+    let shape = r#"{"filter":{…} or "all":true}, optionally with "reason", "versions" or "dry_run": true"#;
     let request: BulkPurgeRequest = parse_json(body, shape)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
-    run(admin.session(), RecordAction::Purge, filter, request.dry_run, caller.operator(request.reason)?).await
+    run(
+        admin.session(),
+        RecordAction::Purge,
+        filter,
+        request.versions,
+        request.dry_run,
+        caller.operator(request.reason)?,
+    )
+    .await
 }
 
 /// Finds the matching records and, unless this is a dry run, changes them.
@@ -94,6 +107,7 @@ async fn run(
     session: Session<'_>,
     action: RecordAction,
     filter: Filter,
+    seen: Option<HashSet<String>>,
     is_dry_run: bool,
     operator: Operator,
 ) -> ApiResult<BulkResultView> {
@@ -101,7 +115,13 @@ async fn run(
     // A search for rare records may take longer than an ordinary store call.
     let search = Session { timeout: TIME_LIMIT, ..session };
     let mut change = search.read(Change::find(search, action, filter, MAX_RECORDS)).await??;
-    if !is_dry_run && let Err(error) = change.apply(session, &operator, Some(deadline)).await {
+    if is_dry_run {
+        let summary = change.summary(is_dry_run);
+        let versions = Some(change.versions.unwrap_or_default());
+        return Ok(Json(BulkResultView { unknown: Some(change.unknown), versions, ..summary }));
+    }
+    change.versions = seen.or(change.versions);
+    if let Err(error) = change.apply(session, &operator, Some(deadline)).await {
         let ApiError { status, detail } = error.into();
         let progress = format!("{} of {} records were changed", change.changed.len(), change.matched.len());
         return Err(ApiError::new(

@@ -89,9 +89,13 @@ impl RecordAction {
 /// An action, the records that it applies to, and its progress.
 pub(crate) struct Change {
     pub(crate) action: RecordAction,
-    /// The store checks the filter again, so that a record that has changed since the search is skipped.
+    /// The store skips a record that does not match this filter.
     pub(crate) filter: Option<Filter>,
+    /// The versions that the operator has seen. The store skips a record that has another one.
+    pub(crate) versions: Option<HashSet<String>>,
     pub(crate) matched: Vec<OperationId>,
+    /// How many of the records that a search has matched are unknown.
+    pub(crate) unknown: usize,
     pub(crate) changed: Vec<OperationId>,
     /// The matched records that the store did not change.
     pub(crate) refused: Vec<(OperationId, ActionResult)>,
@@ -103,8 +107,19 @@ pub(crate) struct Change {
 
 impl Change {
     /// Prepares a change of the records with these IDs.
-    pub(crate) const fn new(action: RecordAction, matched: Vec<OperationId>) -> Self {
-        Self { action, filter: None, matched, changed: Vec::new(), refused: Vec::new(), skipped: 0, has_more: false }
+    pub(crate) fn new(action: RecordAction, matched: Vec<OperationId>) -> Self {
+        let (changed, refused) = (Vec::new(), Vec::new());
+        Self {
+            action,
+            filter: None,
+            versions: None,
+            matched,
+            unknown: 0,
+            changed,
+            refused,
+            skipped: 0,
+            has_more: false,
+        }
     }
 
     /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].
@@ -132,6 +147,8 @@ impl Change {
                     change.skipped += 1;
                 } else if change.matched.len() < limit {
                     change.matched.push(record.id);
+                    change.versions.get_or_insert_default().insert(record.version.clone());
+                    change.unknown += usize::from(record.state == State::Unknown);
                 } else {
                     change.has_more = true;
                 }
@@ -156,7 +173,8 @@ impl Change {
             RecordAction::Purge => AdminAction::Purge,
         };
         // The filter of a bulk resolution admits only unknown records, so it corrects nothing.
-        AdminCommand { action, filter: self.filter.clone(), may_correct: true, operator: operator.clone() }
+        let (filter, versions) = (self.filter.clone(), self.versions.clone());
+        AdminCommand { action, filter, versions, may_correct: true, operator: operator.clone() }
     }
 
     /// Changes the records in batches. No batch starts after `deadline`. After an
@@ -215,6 +233,8 @@ impl Change {
             ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(OperationId::to_string).collect(),
             has_more: self.has_more,
             retry_message: self.action.retry_message(),
+            unknown: None,
+            versions: None,
         }
     }
 }
@@ -247,7 +267,7 @@ pub(crate) fn explain(id: OperationId, result: ActionResult) -> String {
              retry would repeat those writes; resolve it as completed, with a 4xx if you have undone them."
         ),
         ActionResult::Encrypted => format!("{id} is encrypted; set `encryption.keys` to store a response for it."),
-        ActionResult::Unmatched => format!("{id} changed concurrently and no longer matches."),
+        ActionResult::Unmatched => format!("{id} has changed since it was read."),
     }
 }
 

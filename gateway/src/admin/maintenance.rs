@@ -8,7 +8,7 @@ use oncekey_store::AuditFilter;
 use crate::admin::access::Caller;
 use crate::admin::audit::{AuditListView, AuditView};
 use crate::admin::options::Admin;
-use crate::admin::request::{Body, Params, Reason, encode_cursor, parse_reason};
+use crate::admin::request::{Body, Params, Reason, encode_cursor, parse_optional_json};
 use crate::admin::response::{ApiError, ApiResult};
 use crate::admin::view::{StatsView, SweepView};
 
@@ -42,7 +42,8 @@ pub(crate) async fn audit(admin: Admin, uri: Uri) -> ApiResult<AuditListView> {
     responses((status = 200, description = "The totals of the sweep.", body = SweepView)),
 )]
 pub(crate) async fn sweep(admin: Admin, caller: Extension<Caller>, body: Body) -> ApiResult<SweepView> {
-    let totals = admin.session().sweep(&caller.operator(parse_reason(body)?)?).await?;
+    let Reason { reason } = parse_optional_json(body, r#"an empty body or {"reason":"…"}"#)?;
+    let totals = admin.session().sweep(&caller.operator(reason)?).await?;
     let refusal = "The store's clock ran ahead of this node's; no records expire until it is trusted again.";
     totals.map(Json).ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, refusal))
 }

@@ -11,10 +11,11 @@ use utoipa::ToSchema;
 use crate::admin::access::Caller;
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::options::Admin;
-use crate::admin::request::{Body, FilterJson, Params, Reason, encode_cursor, parse_json, parse_reason};
+use crate::admin::request::{Body, FilterJson, Params, encode_cursor, parse_json, parse_optional_json};
 use crate::admin::resolution::{ResponseJson, TargetState};
 use crate::admin::response::{ApiError, ApiResult};
 use crate::admin::schema::{RecordState, StatusClass};
+use crate::admin::session::OPEN_TRANSACTION;
 use crate::admin::view::{ListView, RecordDetail};
 
 /// Lists unexpired records, newest claim first.
@@ -75,6 +76,17 @@ struct ResolveRequest {
     started_at: Option<String>,
     #[schema(max_length = 1000)]
     reason: Option<String>,
+    /// The `version` that the record must have. The call changes nothing if the record has changed since you read it.
+    version: Option<String>,
+}
+
+#[derive(Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PurgeRequest {
+    #[schema(max_length = 1000)]
+    reason: Option<String>,
+    /// The `version` that the record must have. The call changes nothing if the record has changed since you read it.
+    version: Option<String>,
 }
 
 fn parse_from(from: &str) -> Result<Filter, String> {
@@ -105,23 +117,26 @@ pub(crate) struct ActionView {
     responses(
         (status = 200, description = "The record was resolved.", body = ActionView),
         (status = 404, description = "The record does not exist or has expired."),
-        (status = 409, description = "The record cannot be resolved in its state, or this node lacks its keys."),
+        (status = 409, description = "The record cannot be resolved in its state, it has changed, or this node lacks its keys."),
     ),
 )]
 pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {
     let id = parse_id(id)?;
-    let shape =
-        r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "from", "started_at" or "reason""#;
+    let shape = r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "version" or "reason""#;
     let request: ResolveRequest = parse_json(body, shape)?;
     let mut change = Change::new(request.state.into_action(request.response)?, vec![id]);
     change.filter = request.from.as_deref().map(parse_from).transpose()?;
+    let mut version = request.version;
     if let Some(started_at) = &request.started_at {
         let found = admin.session().show(id, false).await?.ok_or_else(not_found)?;
         if found.record.started_at != *started_at {
             let detail = format!("{id} has had another attempt since you read its record. Nothing was changed.");
             return Err(ApiError::new(StatusCode::CONFLICT, detail));
         }
+        // Have the store check this read, because another attempt could otherwise start and end before the write.
+        version.get_or_insert(found.record.version);
     }
+    change.versions = version.map(|version| [version].into());
     apply(&admin, change, id, caller.operator(request.reason)?).await
 }
 
@@ -129,17 +144,20 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
 ///
 /// If the record is unknown, the operation may then take effect twice. Resolve it instead.
 #[utoipa::path(
-    delete, path = "/api/v1/records/{id}", operation_id = "purgeRecord", request_body = Option<Reason>,
+    delete, path = "/api/v1/records/{id}", operation_id = "purgeRecord", request_body = Option<PurgeRequest>,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
     responses(
         (status = 200, description = "The record was deleted.", body = ActionView),
         (status = 404, description = "The record does not exist or has expired."),
-        (status = 409, description = "The operation is executing."),
+        (status = 409, description = "The operation is executing, or the record has another version."),
     ),
 )]
 pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {
     let id = parse_id(id)?;
-    apply(&admin, Change::new(RecordAction::Purge, vec![id]), id, caller.operator(parse_reason(body)?)?).await
+    let request: PurgeRequest = parse_optional_json(body, r#"an empty body or {"version":"…","reason":"…"}"#)?;
+    let mut change = Change::new(RecordAction::Purge, vec![id]);
+    change.versions = request.version.map(|version| [version].into());
+    apply(&admin, change, id, caller.operator(request.reason)?).await
 }
 
 async fn apply(admin: &Admin, mut change: Change, id: OperationId, operator: Operator) -> ApiResult<ActionView> {
@@ -161,5 +179,8 @@ fn parse_id(path: IdPath) -> Result<OperationId, ApiError> {
 }
 
 fn not_found() -> ApiError {
-    ApiError::new(StatusCode::NOT_FOUND, "There is no record with this ID, or it has expired.")
+    ApiError::new(
+        StatusCode::NOT_FOUND,
+        format!("There is no record with this ID, or it has expired. {OPEN_TRANSACTION}"),
+    )
 }

@@ -33,19 +33,19 @@ pub(crate) fn parse_json<T: DeserializeOwned>(body: Body, shape: &str) -> Result
     Ok(serde_json::from_slice(&body?).map_err(|error| format!("{error}; expected {shape}. Nothing was changed."))?)
 }
 
-#[derive(Deserialize, ToSchema)]
+/// Like [`parse_json`], for a body that may be empty.
+pub(crate) fn parse_optional_json<T: DeserializeOwned + Default>(body: Body, shape: &str) -> Result<T, ApiError> {
+    if body.as_ref().is_ok_and(|body| body.trim_ascii().is_empty()) {
+        return Ok(T::default());
+    }
+    parse_json(body, shape)
+}
+
+#[derive(Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Reason {
     #[schema(max_length = 1000)]
-    reason: Option<String>,
-}
-
-/// Parses an optional body that contains only a reason.
-pub(crate) fn parse_reason(body: Body) -> Result<Option<String>, ApiError> {
-    if body.as_ref().is_ok_and(|body| body.trim_ascii().is_empty()) {
-        return Ok(None);
-    }
-    Ok(parse_json::<Reason>(body, r#"an empty body or {"reason":"…"}"#)?.reason)
+    pub(crate) reason: Option<String>,
 }
 
 /// Named text values, from a query or a filter. An empty value counts as absent.

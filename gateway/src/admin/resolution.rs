@@ -20,6 +20,8 @@ use crate::admin::changes::RecordAction;
 /// Maximum size of a resolve request, in bytes of JSON.
 pub(crate) const MAX_BYTES: usize = 16 * 1024 * 1024;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
+/// Headers of a copied response that are dropped without an error, because the server sets them for each replay.
+const PER_MESSAGE: [&str; 5] = ["connection", "content-length", "date", "keep-alive", "transfer-encoding"];
 
 #[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -76,10 +78,15 @@ impl ResponseJson {
         if matches!(self.status, 204 | 205 | 304) && !body.is_empty() {
             return Err(format!("a response with status {} must have no body", self.status));
         }
-        // Drop the headers that would not be recorded from an upstream response either. The record's route is
+        // Only the headers that would be recorded from an upstream response can be replayed. The record's route is
         // not known here, so the default key header and recording policy apply.
         let recording = RecordingPolicy::default();
         let response = RecordedResponse::new(status, &headers, RecordedBody::Stored(body.into()), &recording);
+        let is_lost =
+            |name: &&HeaderName| !response.headers.contains_key(*name) && !PER_MESSAGE.contains(&name.as_str());
+        if let Some(name) = headers.keys().find(is_lost) {
+            return Err(format!("header \"{name}\" is never replayed; remove it"));
+        }
         Ok(RecordAction::Resolve(Some(Arc::new(response.with_trailers(&trailers, &recording)))))
     }
 }
@@ -128,6 +135,10 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
     };
     let mut headers = HeaderMap::new();
     for (name, value) in lines {
+        // Clients read other bytes as Latin-1, and the libraries replay a character outside Latin-1 as `?`.
+        if !value.is_ascii() {
+            return Err(format!("header {name:?} has characters that are not ASCII; percent-encode them"));
+        }
         // Some servers refuse to send a value with whitespace around it.
         let parsed = HeaderName::try_from(&name).ok().zip(HeaderValue::from_bytes(value.as_bytes().trim_ascii()).ok());
         let (name, value) = parsed.ok_or_else(|| format!("header {name:?} has an invalid name or value"))?;

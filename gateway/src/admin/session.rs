@@ -22,6 +22,9 @@ pub(crate) const PAGE_SIZE: u32 = 1000;
 /// a whole page of large responses could outlast `store_timeout`.
 const SWEEP_BATCH_SIZE: u32 = 100;
 
+/// Explains why a record that an operator expects may be missing.
+pub(crate) const OPEN_TRANSACTION: &str = "An operation whose transaction is still open is invisible until it commits.";
+
 /// What the admin API needs from its running node.
 pub trait NodeHandle: Send + Sync {
     /// Evicts a record from the replay cache.
@@ -85,7 +88,7 @@ impl<'a> Session<'a> {
             let records: Vec<_> = found
                 .iter()
                 .filter(|found| filter.matches(found))
-                .filter_map(|found| RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()))
+                .filter_map(|found| RecordView::new(found, self.trusts_clock()))
                 .collect();
             // Only a scan has a cursor for a second page.
             if (1..=limit as usize).contains(&records.len()) {
@@ -109,8 +112,7 @@ impl<'a> Session<'a> {
         loop {
             let page = self.store.list(filter, cursor, missing).await?;
             for listed in page.records {
-                if let Some(view) = RecordView::new(&listed.record, listed.now, listed.owner_alive, self.trusts_clock())
-                {
+                if let Some(view) = RecordView::new(&listed, self.trusts_clock()) {
                     records.push(view);
                     missing = missing.saturating_sub(1);
                 }
@@ -125,7 +127,7 @@ impl<'a> Session<'a> {
     /// Returns a record with its history, or `None` if it does not exist or has expired.
     pub(crate) async fn show(self, id: OperationId, with_response: bool) -> Result<Option<RecordDetail>, StoreError> {
         let Some(found) = self.read(self.store.get(id)).await? else { return Ok(None) };
-        let Some(record) = RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()) else {
+        let Some(record) = RecordView::new(&found, self.trusts_clock()) else {
             return Ok(None);
         };
         let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };

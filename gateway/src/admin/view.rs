@@ -6,7 +6,7 @@
 //! Views include keys and scopes, which operators need but which must never be logged. They therefore do not
 //! implement `Debug`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::fmt::Display;
 
 use base64::Engine as _;
@@ -14,7 +14,9 @@ use base64::engine::general_purpose::STANDARD;
 use http::{HeaderMap, HeaderValue};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{OperationId, RecordedResponse, sql};
-use oncekey_store::{EffectiveState, GuaranteeLevel, Record, State, Stats, StoreHandle, Timestamp, effective_state};
+use oncekey_store::{
+    EffectiveState, GuaranteeLevel, Record, RecordSnapshot, State, Stats, StoreHandle, effective_state,
+};
 use serde::{Serialize, Serializer};
 use utoipa::ToSchema;
 
@@ -67,25 +69,24 @@ pub(crate) struct RecordView {
     /// The status of the recorded response, if any.
     #[schema(required)]
     pub(crate) response_status: Option<u16>,
-    /// Executions granted so far.
-    pub(crate) attempts: u32,
-    /// The number of replays, which lags by about a second.
-    pub(crate) replays: u64,
+    /// Executions granted so far. Null for a record of the libraries or the SQL interface.
+    #[schema(required)]
+    pub(crate) attempts: Option<u32>,
+    /// The number of replays, which lags by about a second. Null for a record of the libraries or the SQL interface.
+    #[schema(required)]
+    pub(crate) replays: Option<u64>,
     /// The hex ID of the process that made the current claim.
     pub(crate) owner: String,
+    /// Opaque text that changes with every attempt and outcome. Send it with a change, so that the change applies only
+    /// to the record as you have read it.
+    pub(crate) version: String,
 }
 
 impl RecordView {
-    /// Whether `attempts` and `replays` are counted. The libraries and the SQL functions count neither, because a
-    /// failed attempt rolls back and a replay writes nothing.
-    pub(crate) fn has_counts(&self) -> bool {
-        self.scope_source != sql::SCOPE_SOURCE
-    }
-
-    /// Creates the view of a record at `now`, or returns `None` if it has expired. See
-    /// [`effective_state`] for the parameters.
-    pub(crate) fn new(record: &Record, now: Timestamp, owner_alive: bool, trust_clock: bool) -> Option<Self> {
-        let state = match effective_state(record, now, owner_alive, trust_clock) {
+    /// Creates the view of a record, or returns `None` if it has expired. See [`effective_state`] for `trust_clock`.
+    pub(crate) fn new(found: &RecordSnapshot, trust_clock: bool) -> Option<Self> {
+        let record = &found.record;
+        let state = match effective_state(record, found.now, found.owner_alive, trust_clock) {
             EffectiveState::Absent => return None,
             EffectiveState::Processing | EffectiveState::Abandoned => State::Processing,
             EffectiveState::Completed => State::Completed,
@@ -99,6 +100,9 @@ impl RecordView {
         // the claim's deadline, as `effective_state` does.
         let implicit_expiry = (state == State::Unknown).then(|| times.deadline.after(record.lifetimes.unknown_ttl));
         let is_encrypted = record.fingerprint.ciphertext().is_some();
+        // The libraries and the SQL functions count nothing, because a failed attempt rolls back and a replay writes
+        // nothing.
+        let has_counts = identity.scope().source() != sql::SCOPE_SOURCE;
         Some(Self {
             id: identity.id(),
             namespace: identity.namespace().as_str().to_owned(),
@@ -116,9 +120,10 @@ impl RecordView {
             completed_at: ended.map(|ended| ended.to_string()),
             expires_at: times.expires.or(implicit_expiry).map(|expires| expires.to_string()),
             response_status: record.response_status,
-            attempts: record.attempts,
-            replays: record.replays,
+            attempts: has_counts.then_some(record.attempts),
+            replays: has_counts.then_some(record.replays),
             owner: record.owner.to_string(),
+            version: found.version(),
         })
     }
 }
@@ -186,6 +191,14 @@ pub(crate) struct BulkResultView {
     pub(crate) has_more: bool,
     /// Describes how the next retry of an affected operation will be handled.
     pub(crate) retry_message: String,
+    /// How many of the matched records are unknown. Only in the API's dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) unknown: Option<usize>,
+    /// The versions of the matched records, to send with the real call. Only in the API's dry run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) versions: Option<HashSet<String>>,
 }
 
 /// A recorded response, in the format that a resolve request accepts.

@@ -30,9 +30,7 @@ impl Console<'_> {
 
     /// Writes one line of JSON.
     pub(crate) fn print_json<T: Serialize>(&mut self, value: &T) -> Result<bool, Error> {
-        let mut text = serde_json::to_string(value).map_err(Error::failed)?;
-        text.push('\n');
-        self.print(&text)
+        self.print(&(to_json(value)? + "\n"))
     }
 
     /// Writes a line to stderr. Write errors are ignored so that the command can continue.
@@ -56,10 +54,19 @@ impl Console<'_> {
     }
 }
 
+/// Encodes a value as JSON, with JSON's own escapes for the characters that [`escape`] replaces. JSON allows most of
+/// them in a string, but a terminal would act on them.
+pub(crate) fn to_json<T: Serialize>(value: &T) -> Result<String, Error> {
+    let json = serde_json::to_string(value).map_err(Error::failed)?;
+    Ok(escape_where(&json, needs_escape, |character| {
+        character.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")).collect::<Vec<_>>().concat()
+    }))
+}
+
 /// Substitutes `\u{…}` for characters that could move the cursor, change colors or reorder text. Use
 /// it for all client input, such as scopes, paths and bodies.
 pub(crate) fn escape(text: &str) -> String {
-    escape_where(text, needs_escape)
+    escape_where(text, needs_escape, char::escape_unicode)
 }
 
 /// Formats and escapes a value for a table, or returns a dash if there is none.
@@ -69,14 +76,14 @@ pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
 
 /// Like [`escape`], but preserves newlines and tabs.
 pub(crate) fn escape_lines(text: &str) -> String {
-    escape_where(text, |character| needs_escape(character) && !matches!(character, '\n' | '\t'))
+    escape_where(text, |character| needs_escape(character) && !matches!(character, '\n' | '\t'), char::escape_unicode)
 }
 
-fn escape_where(text: &str, should_escape: impl Fn(char) -> bool) -> String {
+fn escape_where<T: ToString>(text: &str, should_escape: impl Fn(char) -> bool, encode: impl Fn(char) -> T) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
         if should_escape(character) {
-            escaped.extend(character.escape_unicode());
+            escaped.push_str(&encode(character).to_string());
         } else {
             escaped.push(character);
         }

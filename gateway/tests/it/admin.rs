@@ -18,3 +18,4 @@ mod json;
 mod list;
 mod listener;
 mod openapi;
+mod versions;

@@ -153,7 +153,7 @@ impl Store for BrokenStore {
                 self.inner.heartbeat(record.owner, Duration::ZERO).await?;
             }
             if self.has(Defect::IgnoresVersions) {
-                update.expected = Expected::Version(record.token, record.state);
+                update.expected = Expected::of(&record);
             }
         }
         if self.has(Defect::AuditsRejections) {

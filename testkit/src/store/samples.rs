@@ -136,7 +136,7 @@ pub fn operator(call_id: &str) -> Operator {
 
 /// An unfiltered admin command from [`operator`].
 pub fn command(action: AdminAction) -> AdminCommand {
-    AdminCommand { action, filter: None, may_correct: false, operator: operator("call-1") }
+    AdminCommand { action, filter: None, versions: None, may_correct: false, operator: operator("call-1") }
 }
 
 /// A first claim on `key` in the scope `acc-1`, by a new owner without a lease.

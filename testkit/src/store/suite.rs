@@ -88,6 +88,8 @@ macro_rules! suite {
                 update_spares_live_claim
                 command_reports_result_per_record
                 command_rechecks_filter
+                command_applies_only_to_seen_versions
+                version_survives_replays_and_sweeps
                 oversized_command_is_rejected
                 concurrent_purges_and_outcomes_are_consistent
                 token_of_purged_record_is_fenced

@@ -3,7 +3,7 @@
 //! To *resolve* a record is to replace its unknown outcome or its recorded 5xx with the actual outcome,
 //! and to *purge* it is to delete it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -55,6 +55,8 @@ pub struct AdminCommand {
     pub action: AdminAction,
     /// Skips records that do not match. A record that changes after this check is checked again.
     pub filter: Option<Filter>,
+    /// Skips records whose [version](RecordSnapshot::version) is not among these, which the operator has seen.
+    pub versions: Option<HashSet<String>>,
     /// Whether a resolution may also replace a recorded 5xx, or an earlier resolution as long as nothing has changed
     /// the record since.
     pub may_correct: bool,
@@ -80,7 +82,7 @@ pub enum ActionResult {
     Committed,
     /// The record is encrypted but the new response is not: the caller has no encryption keys.
     Encrypted,
-    /// The record does not match [`AdminCommand::filter`].
+    /// The record does not match [`AdminCommand::filter`] or [`AdminCommand::versions`].
     Unmatched,
 }
 
@@ -106,7 +108,10 @@ impl StoreHandle {
         for batch in ids.chunks(batch_size) {
             match self.apply_batch(batch, command, &mut results).await {
                 Err(StoreError::Corrupt(_))
-                    if matches!(command.action, AdminAction::Purge) && command.filter.is_none() =>
+                    if matches!(
+                        command,
+                        AdminCommand { action: AdminAction::Purge, filter: None, versions: None, .. }
+                    ) =>
                 {
                     self.purge_separately(batch, command, &mut results).await?;
                 }
@@ -273,7 +278,7 @@ impl StoreHandle {
             Ok(decision) => decision,
             Err(result) => return Ok(ControlFlow::Break(result)),
         };
-        let Record { identity, origin, token, state, .. } = &found.record;
+        let Record { identity, origin, .. } = &found.record;
         let id = identity.id();
         // An application reads its records through the SQL interface, which has no keys.
         if let Some(FullRecord { record, response: Some(response), .. }) = &mut put
@@ -296,7 +301,7 @@ impl StoreHandle {
             response_status: put.as_ref().and_then(|put| put.record.response_status),
         };
         let audit = Some(AuditEntry { at: found.now, operator: command.operator.clone(), change });
-        Ok(ControlFlow::Continue(Update { id, expected: Expected::Version(*token, *state), put, audit }))
+        Ok(ControlFlow::Continue(Update { id, expected: Expected::of(&found.record), put, audit }))
     }
 }
 
@@ -322,6 +327,9 @@ fn decide(
             return Err(ActionResult::Unmatched);
         }
         AdminAction::Purge if change::is_live(record, *owner_alive, *now) => return Err(ActionResult::Live),
+        _ if command.versions.as_ref().is_some_and(|seen| !seen.contains(&found.version())) => {
+            return Err(ActionResult::Unmatched);
+        }
         AdminAction::Purge => {
             // The claim is not live, so a `processing` record is effectively unknown.
             let claim_expired = record.state == State::Processing;

@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Fingerprint, Identity, Namespace, RecordedResponse};
+use sha2::{Digest, Sha256};
 
 use crate::record::{Lifetimes, Origin};
-use crate::{Cause, Event, OwnerId, Record, State, Timestamp, Token};
+use crate::{Cause, Event, OwnerId, Record, State, Timestamp, Token, change};
 
 /// The longest lifetime of a record: effectively infinite, but exactly representable in every store.
 pub const FOREVER: Duration = Duration::from_hours(250 * 365 * 24);
@@ -80,6 +81,19 @@ pub struct RecordSnapshot {
 }
 
 impl RecordSnapshot {
+    /// Returns opaque text that is different for every record, attempt and outcome (protocol rule A3).
+    ///
+    /// It stays the same after a replay, and after a sweep has stored a state that was already effective. Otherwise
+    /// a client that keeps retrying could prevent an operator from resolving its record.
+    pub fn version(&self) -> String {
+        let Record { identity, token, times, .. } = &self.record;
+        let state = change::current_state(&self.record, self.owner_alive, self.now);
+        let ended = times.ended.filter(|_| state != Some(State::Unknown)).map(Timestamp::as_micros);
+        let facts = format!("{} {} {state:?} {ended:?}", identity.id(), times.started);
+        let digest = Sha256::new().chain_update(token.as_bytes()).chain_update(facts).finalize();
+        format!("{:032x}", digest.iter().take(16).fold(0, |number, byte| number << 8 | u128::from(*byte)))
+    }
+
     /// Returns whether a store that is bound to `namespace` may return this record.
     pub fn belongs_to(&self, namespace: &Namespace) -> bool {
         self.record.identity.namespace() == namespace

@@ -268,7 +268,7 @@ impl StoreHandle {
                 return Ok(false);
             }
             record.times.expires = Some(expires);
-            let expected = Expected::Version(token, State::Completed);
+            let expected = Expected::of(&record);
             let put = Some(FullRecord { record, response });
             Ok(store.update(vec![Update { id, expected, put, audit: None }]).await? == [true])
         };

@@ -188,7 +188,7 @@ impl Store for MemoryStore {
             let found = table.metadata(id, now).map(|found| (found.record, found.owner_alive));
             let actual = match found {
                 Some((record, owner_alive)) if change::is_live(&record, owner_alive, now) => return false,
-                Some((record, _)) => Expected::Version(record.token, record.state),
+                Some((record, _)) => Expected::of(&record),
                 None => Expected::Absent,
             };
             if actual != expected {

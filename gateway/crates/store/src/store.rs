@@ -12,7 +12,7 @@ use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
 use crate::transfer::Transfer;
-use crate::{OwnerId, State, Timestamp, Token};
+use crate::{OwnerId, Record, State, Timestamp, Token};
 
 /// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
 /// Callers use it through a [`StoreHandle`](crate::StoreHandle), which validates their arguments.
@@ -161,17 +161,23 @@ impl Update {
 pub enum Expected {
     /// There is no record.
     Absent,
-    /// The record has this token and stored state.
-    Version(Token, State),
+    /// The record has this token, stored state and end time. The time tells two outcomes of one attempt apart, such
+    /// as the value of `run_then` and the response that replaces it.
+    Version(Token, State, Option<Timestamp>),
     /// The record exists and could not be decoded, so its token and state are not known.
     Corrupt,
 }
 
 impl Expected {
-    /// Returns the expected token and state, if they are known.
-    pub const fn version(&self) -> Option<(&Token, State)> {
+    /// Returns the condition that `record` is unchanged.
+    pub const fn of(record: &Record) -> Self {
+        Self::Version(record.token, record.state, record.times.ended)
+    }
+
+    /// Returns the expected token, state and end time, if they are known.
+    pub const fn version(&self) -> Option<(&Token, State, Option<Timestamp>)> {
         match self {
-            Self::Version(token, state) => Some((token, *state)),
+            Self::Version(token, state, ended) => Some((token, *state, *ended)),
             Self::Absent | Self::Corrupt => None,
         }
     }

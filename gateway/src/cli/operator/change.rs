@@ -5,7 +5,6 @@ use oncekey_store::{ActionResult, Operator, State, StoreError, StoreHandle};
 
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;
-use crate::admin::view::RecordView;
 use crate::cli::arguments::{ChangeArguments, Selection};
 use crate::cli::console::{Console, escape};
 use crate::error::Error;
@@ -25,7 +24,7 @@ pub(crate) async fn change(
     let mut change = if let Some(id) = id {
         Change::new(action, vec![id])
     } else {
-        // Collect the IDs first, so that only the records the user confirmed are changed.
+        // Collect the IDs and versions first, so that only the records the user confirmed are changed.
         let filter = action.bulk_filter(filter.into()).map_err(Error::usage)?;
         Change::find(session, action, filter, usize::MAX).await?.map_err(Error::usage)?
     };
@@ -37,7 +36,7 @@ pub(crate) async fn change(
             // Fail with the same message as the real command.
             match store.predict(id, &change.command(operator)).await? {
                 ActionResult::Done => {}
-                result => return Err(Error::failed(explain(id, result))),
+                result => return Err(Error::failed(explain(id, result) + " Nothing was changed.")),
             }
         }
         print_ids(&change, true, console)?;
@@ -50,18 +49,11 @@ pub(crate) async fn change(
     let verb = if target_state.is_some() { "Resolve" } else { "Purge" };
     let question = match id {
         _ if options.yes || change.matched.is_empty() => None,
-        None => Some(format!("{verb} {count}?")),
-        Some(id) if target_state.is_none() && is_unknown(session, id).await? => Some(format!(
-            "The outcome of {id} is unknown, so a retry after the purge could make the operation take effect \
-             twice. Purge it?"
-        )),
-        Some(id) if target_state.is_some() => {
-            if store.predict(id, &change.command(operator)).await? == ActionResult::Done {
-                confirm_correction(session, id, console).await?;
-            }
-            None
+        None if target_state.is_none() && change.unknown > 0 => {
+            Some(format!("Purge {count}, including {} with an unknown outcome?", change.unknown))
         }
-        Some(_) => None,
+        None => Some(format!("{verb} {count}?")),
+        Some(id) => question_for_record(session, id, &mut change, operator).await?,
     };
     if let Some(question) = question
         && !console.confirm(&question)?
@@ -72,7 +64,7 @@ pub(crate) async fn change(
     let mut refusals = change.refused.iter().map(|&(id, result)| explain(id, result));
     if id.is_some() && change.changed.is_empty() {
         result?;
-        return Err(Error::failed(refusals.next().unwrap_or_default()));
+        return Err(Error::failed(refusals.next().unwrap_or_default() + " Nothing was changed."));
     }
     // After a store error, earlier batches are already applied, so report them before failing.
     refusals.for_each(|refusal| console.note(&refusal));
@@ -87,27 +79,30 @@ pub(crate) async fn change(
     Ok(result?)
 }
 
-async fn is_unknown(session: Session<'_>, id: OperationId) -> Result<bool, StoreError> {
-    match session.show(id, false).await {
-        // Only a purge can free the key of an unreadable record.
-        Err(StoreError::Corrupt(_)) => Ok(false),
-        found => Ok(found?.is_some_and(|found| found.record.state == State::Unknown)),
+/// Returns the question to ask before changing one record, if there is any, and limits the change to the record as it
+/// is now. Otherwise the answer would apply to whatever the record has become while the operator was thinking.
+async fn question_for_record(
+    session: Session<'_>,
+    id: OperationId,
+    change: &mut Change,
+    operator: &Operator,
+) -> Result<Option<String>, StoreError> {
+    let seen = match session.show(id, false).await {
+        Ok(Some(seen)) => seen,
+        // A purge must still be possible, because nothing else can free the key of an unreadable record.
+        Ok(None) | Err(StoreError::Corrupt(_)) => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    change.versions = Some([seen.record.version].into());
+    if matches!(change.action, RecordAction::Purge) {
+        let danger = "so a retry after the purge could make the operation take effect twice";
+        let question = format!("The outcome of {id} is unknown, {danger}. Purge it?");
+        return Ok((seen.record.state == State::Unknown).then_some(question));
     }
-}
-
-/// Asks before resolving a record that has been resolved before, because the operator may be working from an old list.
-async fn confirm_correction(session: Session<'_>, id: OperationId, console: &mut Console<'_>) -> Result<(), Error> {
-    let Some(seen) = session.show(id, false).await? else { return Ok(()) };
-    let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(()) };
-    console.note(&escape(&earlier.detail));
-    if !console.confirm(&format!("{id} has been resolved before. Resolve it again?"))? {
-        return Err(Error::failed("Nothing was changed."));
-    }
-    let version = |record: RecordView| (record.state, record.started_at, record.completed_at);
-    if session.show(id, false).await?.map(|found| version(found.record)) != Some(version(seen.record)) {
-        return Err(Error::failed(format_args!("{id} has changed in the meantime. Nothing was changed.")));
-    }
-    Ok(())
+    // Ask before resolving a record again, because the operator may be working from an old list.
+    let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(None) };
+    let question = format!("{}\n{id} has been resolved before. Resolve it again?", escape(&earlier.detail));
+    Ok((session.store.predict(id, &change.command(operator)).await? == ActionResult::Done).then_some(question))
 }
 
 /// Prints the affected IDs one per line, or the JSON summary.

@@ -4,7 +4,7 @@ use oncekey_store::{Filter, StoreHandle};
 
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
-use crate::cli::console::{Console, escape, or_dash, table};
+use crate::cli::console::{Console, escape, or_dash, table, to_json};
 use crate::error::Error;
 
 /// The text before and after the records in JSON output, which has the admin API's list format.
@@ -36,7 +36,7 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
 }
 
 fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, Error> {
-    let lines = records.iter().map(serde_json::to_string).collect::<Result<Vec<_>, _>>().map_err(Error::failed)?;
+    let lines = records.iter().map(to_json).collect::<Result<Vec<_>, _>>()?;
     let separator = if records.is_empty() { "" } else { ",\n" };
     Ok([if is_first_page { JSON_OPENING } else { separator }, &lines.join(",\n")].concat())
 }
@@ -54,8 +54,8 @@ fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool)
             record.state.to_string(),
             if shows_expiry { or_dash(record.expires_at.as_ref()) } else { record.started_at.clone() },
             or_dash(record.response_status),
-            or_dash(record.has_counts().then_some(record.attempts)),
-            or_dash(record.has_counts().then_some(record.replays)),
+            or_dash(record.attempts),
+            or_dash(record.replays),
             escape(&record.route),
             escape(&record.scope),
             escape(&record.key),

@@ -4,7 +4,7 @@ use oncekey_core::OperationId;
 use oncekey_store::{Filter, StoreHandle};
 
 use crate::admin::KnownSources;
-use crate::admin::session::{PAGE_SIZE, Session};
+use crate::admin::session::{OPEN_TRANSACTION, PAGE_SIZE, Session};
 use crate::admin::view::{BodyView, EventView, RecordView, ResponseView};
 use crate::cli::arguments::RecordSelector;
 use crate::cli::console::{Console, escape, escape_lines, or_dash, table};
@@ -23,7 +23,7 @@ pub(crate) async fn show(
         Some(id) => id,
         None => find_unique(session, sources, &Filter { scope, key, ..Filter::default() }).await?,
     };
-    let not_found = || Error::failed(format_args!("No record has the ID {id}."));
+    let not_found = || Error::failed(format_args!("No record has the ID {id}. {OPEN_TRANSACTION}"));
     let view = session.show(id, with_response).await?.ok_or_else(not_found)?;
     if console.json {
         return console.print_json(&view).map(drop);
@@ -39,7 +39,9 @@ pub(crate) async fn show(
 /// because equal values from different sources are different scopes.
 async fn find_unique(session: Session<'_>, sources: &KnownSources, filter: &Filter) -> Result<OperationId, Error> {
     match session.search(sources, filter, None, PAGE_SIZE).await?.0.as_slice() {
-        [] => Err(Error::failed("No record has this scope and key.")),
+        [] => Err(Error::failed(format_args!(
+            "No record has exactly this scope and key. Check for spaces, and for quotes around the key. {OPEN_TRANSACTION}"
+        ))),
         [record] => Ok(record.id),
         several => {
             let ids: Vec<_> = several.iter().map(|record| record.id.to_string()).collect();
@@ -66,8 +68,8 @@ fn render_fields(record: &RecordView) -> String {
         ("completed_at", or_dash(record.completed_at.as_ref())),
         ("expires_at", or_dash(record.expires_at.as_ref())),
         ("response_status", or_dash(record.response_status)),
-        ("attempts", or_dash(record.has_counts().then_some(record.attempts))),
-        ("replays", or_dash(record.has_counts().then_some(record.replays))),
+        ("attempts", or_dash(record.attempts)),
+        ("replays", or_dash(record.replays)),
         ("owner", record.owner.clone()),
     ];
     table(&rows.map(|(name, value)| [name.to_owned(), value]))

@@ -5,6 +5,7 @@ mod changes;
 mod maintenance;
 mod queries;
 
+use std::io::BufRead;
 use std::sync::Arc;
 
 use oncekey_core::OperationId;
@@ -65,21 +66,19 @@ impl Output {
 }
 
 /// The console of a command: its output format, and its input if it runs on a terminal.
-#[derive(Clone, Copy)]
-struct TestConsole {
+struct TestConsole<'a> {
     json: bool,
-    input: Option<&'static str>,
+    input: Option<&'a mut dyn BufRead>,
 }
 
 const TEXT: TestConsole = TestConsole { json: false, input: None };
 const JSON: TestConsole = TestConsole { json: true, input: None };
 
-impl TestConsole {
+impl TestConsole<'_> {
     async fn run(self, command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), Error>) -> Output {
         let mut stdout = Vec::new();
         let mut stderr = Vec::new();
-        let mut input = self.input.map(str::as_bytes);
-        let stdin = input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
+        let stdin = self.input.map(|input| input as &mut dyn BufRead);
         let result = command(&mut Console { stdout: &mut stdout, stderr: &mut stderr, stdin, json: self.json }).await;
         Output {
             status: result.as_ref().err().map_or(ExitStatus::Success, |error| error.status),
@@ -92,6 +91,10 @@ impl TestConsole {
 
 /// Runs `oncekey records ARGS` as a user whose name needs escaping.
 async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>) -> Output {
+    try_records_on(fixture, args, input.map(str::as_bytes).as_mut().map(|input| input as &mut dyn BufRead)).await
+}
+
+async fn try_records_on(fixture: &Fixture, args: &str, input: Option<&mut dyn BufRead>) -> Output {
     let args = ["oncekey", "records"].into_iter().chain(args.split(' ')).map(Into::into);
     let Arguments { command, sources, json, .. } = Arguments::parse_args(args).unwrap();
     let console = TestConsole { json, input };

@@ -22,7 +22,11 @@ async fn dry_run_reports_matches_without_changes() {
     let unknown = fixture.unknown("k-1").await;
     fixture.completed("k-2").await;
     let resolve = json!({"filter": {"scope": "acc-1"}, "as": "failed", "dry_run": true});
-    let expected = json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "has_more": false, "retry_message": FAILED_MESSAGE});
+    let version = fixture.get(&format!("/api/v1/records/{unknown}")).await.json()["version"].take();
+    let expected = json!({
+        "matched": 1, "changed": 0, "ids": [unknown.to_string()], "has_more": false, "retry_message": FAILED_MESSAGE,
+        "unknown": 1, "versions": [version],
+    });
     assert_eq!(post_bulk(&fixture, "resolve", &resolve).await.json(), expected);
     let completed = json!({
         "filter": {"scope": "acc-1"}, "as": "completed", "response": {"status": 201, "body": "x"}, "dry_run": true,

@@ -137,14 +137,14 @@ async fn accepts_header_pairs_and_base64_body() {
     let id = fixture.unknown("k-1").await;
     let resolution = json!({
         "as": "completed",
-        "response": {"status": 200, "headers": [["X-A", " 1\t"], ["x-a", "ü"]], "body_base64": "/wA="},
+        "response": {"status": 200, "headers": [["X-A", " 1\t"], ["x-a", "%C3%BC"]], "body_base64": "/wA="},
     });
     assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
     let expected = response(200, &[], RecordedBody::Stored(Bytes::from_static(b"\xff\x00")));
     let stored = snapshot(&fixture, id).await.response.unwrap();
     assert_eq!(stored.body, expected.body);
     let lines: Vec<_> = stored.headers.get_all("x-a").iter().map(http::HeaderValue::as_bytes).collect();
-    assert_eq!(lines, [b"1".as_slice(), "ü".as_bytes()]);
+    assert_eq!(lines, [b"1".as_slice(), b"%C3%BC"]);
 }
 
 #[tokio::test]
@@ -172,24 +172,20 @@ async fn accepts_and_returns_trailers() {
 }
 
 #[tokio::test]
-async fn operator_headers_are_filtered_like_upstream_headers() {
+async fn headers_that_each_replay_sets_are_dropped() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
     let dropped = [
         "Content-Length",
         "Transfer-Encoding",
         "Connection",
-        "X-Hop",
         "Keep-Alive",
-        "Upgrade",
         "Date",
-        "Set-Cookie",
         "Idempotent-Replayed",
         "Oncekey-Problem",
         "Idempotency-Key",
     ];
-    // The value matters only for `Connection`, where it marks `X-Hop` as a hop-by-hop header.
-    let mut headers: Vec<_> = dropped.map(|name| json!([name, "x-hop"])).to_vec();
+    let mut headers: Vec<_> = dropped.map(|name| json!([name, "1"])).to_vec();
     headers.push(json!(["X-A", "1"]));
     let resolution = json!({"as": "completed", "response": {"status": 200, "headers": headers}});
     assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
@@ -221,6 +217,10 @@ async fn invalid_resolution_changes_nothing() {
         (r#"{"as":"completed","response":{"status":204,"body":"a"}}"#, "no body"),
         (r#"{"as":"completed","response":{"status":200,"headers":{"a b":"c"}}}"#, "a b"),
         (r#"{"as":"completed","response":{"status":200,"headers":{"a":"b\r\nc: d"}}}"#, "header"),
+        (r#"{"as":"completed","response":{"status":201,"headers":{"Location":"/заказы/7/"}}}"#, "percent-encode"),
+        (r#"{"as":"completed","response":{"status":201,"trailers":{"X-Name":"é"}}}"#, "percent-encode"),
+        (r#"{"as":"completed","response":{"status":200,"headers":{"Set-Cookie":"a=1"}}}"#, "never replayed"),
+        (r#"{"as":"completed","response":{"status":200,"headers":{"Connection":"x-a","X-A":"1"}}}"#, "never replayed"),
         (r#"{"as":"completed","response":{"status":200,"headers":[["a"]]}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"headers":"a: b"}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"body_stored":false}}"#, "`body_base64`"),

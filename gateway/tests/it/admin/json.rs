@@ -44,7 +44,8 @@ async fn get_record(fixture: &Fixture, id: &str) -> Value {
     assert_eq!(response.status, 200);
     assert_eq!(response.headers["content-type"], "application/json");
     let mut record = response.json();
-    // The history has its own tests.
+    // The version and the history have their own tests.
+    assert!(record.as_object_mut().unwrap().remove("version").is_some_and(|version| version.is_string()));
     assert!(record.as_object_mut().unwrap().remove("history").is_some_and(|history| history.is_array()));
     record
 }
@@ -109,7 +110,9 @@ async fn list_and_show_use_same_format() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await.to_string();
     let listed = fixture.get("/api/v1/records").await.json();
-    assert_eq!(listed, json!({"records": [get_record(&fixture, &id).await], "next": null}));
+    let mut shown = fixture.get(&format!("/api/v1/records/{id}")).await.json();
+    shown.as_object_mut().unwrap().remove("history");
+    assert_eq!(listed, json!({"records": [shown], "next": null}));
 }
 
 #[tokio::test]

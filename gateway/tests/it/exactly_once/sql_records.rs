@@ -36,6 +36,17 @@ async fn records_can_be_listed_shown_copied_and_purged() {
 }
 
 #[tokio::test]
+async fn show_explains_an_open_transaction_and_invents_no_counts() {
+    let (store, sql) = migrated().await;
+    sql.execute(&format!("BEGIN; SELECT oncekey.complete_text(claim, 201, '{{}}', 'the order') FROM {CLAIM}")).await;
+    let show = ["records", "show", "--scope", "acc-1", "--key", "order-1", "--json"];
+    assert_failure(&run(&[&show[..], &["--store", &store]].concat()), 1, &["transaction is still open is invisible"]);
+    sql.execute("COMMIT").await;
+    let shown = succeed(&store, &show);
+    assert!(shown.contains(r#""attempts":null,"replays":null"#), "{shown}");
+}
+
+#[tokio::test]
 async fn guides_command_purges_the_record_of_a_consumer() {
     let (store, sql) = migrated().await;
     let claim = "oncekey.claim('[once] billing', '7', sha256(''))";
@@ -107,12 +118,12 @@ async fn resolution_decides_what_retries_and_the_late_holder_get() {
     let (store, sql) = migrated().await;
     let directory = scratch_dir().expect("create directory");
     let file = directory.path().join("response.json");
-    std::fs::write(&file, r#"{"status": 201, "headers": {"X-Name": "é"}, "body": "resolved"}"#).expect("write");
+    std::fs::write(&file, r#"{"status": 201, "headers": {"X-Name": "%C3%A9"}, "body": "resolved"}"#).expect("write");
     let completed = ["completed", "--response", file.to_str().expect("UTF-8")];
 
     // Each row has the resolution, what a retry gets, and whether the holder can still complete afterwards.
     for (key, resolution, retry, is_accepted) in [
-        ("completed", &completed[..], Some("body = 'resolved' AND headers ->> 'x-name' = 'é'"), false),
+        ("completed", &completed[..], Some("body = 'resolved' AND headers ->> 'x-name' = '%C3%A9'"), false),
         ("retried", &["failed"], Some("result = 'claimed'"), false),
         ("not-retried", &["failed"], None, true),
     ] {

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use oncekey_core::OperationId;
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, ClaimRequest, Event, Expected,
-    ExpectedRecord, Filter, MAX_ADMIN_BATCH, Outcome, Resolution, State, StoreError, Update,
+    ExpectedRecord, Filter, MAX_ADMIN_BATCH, Outcome, RecordSnapshot, Resolution, State, StoreError, Update,
 };
 
 use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};
@@ -291,6 +291,53 @@ pub async fn command_rechecks_filter(fixture: Fixture) {
     assert_eq!(fixture.snapshot(&samples::identity("acc-1", "failed-again")).await.record.attempts, 2);
 }
 
+/// Returns a command that names the record's present version.
+async fn as_seen_now(fixture: &Fixture, claim: &ClaimRequest, action: AdminAction) -> AdminCommand {
+    let versions = Some([fixture.snapshot(&claim.identity).await.version()].into());
+    AdminCommand { versions, may_correct: true, ..samples::command(action) }
+}
+
+/// A resolution, a correction and a retry each make an earlier version outdated, even within one tick of the clock.
+pub async fn command_applies_only_to_seen_versions(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    let apply = async |command: &AdminCommand| fixture.other.apply(&[id], command).await.expect("apply command")[0];
+    let mut outdated = Vec::new();
+    for resolution in [resolve_as_completed(), resolve_as_completed(), Resolution::Failed] {
+        outdated.push(as_seen_now(&fixture, &claim, AdminAction::Purge).await);
+        outdated.push(as_seen_now(&fixture, &claim, AdminAction::Resolve(Resolution::Failed)).await);
+        let current = as_seen_now(&fixture, &claim, AdminAction::Resolve(resolution)).await;
+        assert_eq!(apply(&current).await, ActionResult::Done);
+        for command in &outdated {
+            assert_eq!(apply(command).await, ActionResult::Unmatched);
+        }
+    }
+
+    let before_retry = as_seen_now(&fixture, &claim, AdminAction::Purge).await;
+    let failed = fixture.snapshot(&claim.identity).await.record;
+    let expected = ExpectedRecord { token: failed.token, state: failed.state, expired: false };
+    let retry = samples::retry(&claim.identity, fixture.owner().await, expected);
+    granted(&fixture.store.claim(retry.clone()).await);
+    fixture.finish(&retry, samples::failed()).await;
+    assert_eq!(apply(&before_retry).await, ActionResult::Unmatched);
+    assert_eq!(apply(&as_seen_now(&fixture, &claim, AdminAction::Purge).await).await, ActionResult::Done);
+}
+
+/// Neither changes what an operator sees as the outcome. A listing gives the same version as a single read.
+pub async fn version_survives_replays_and_sweeps(fixture: Fixture) {
+    let lapsed = fixture.claimed("acc-1", "lapsed").await;
+    let replayed = fixture.finished("acc-1", "replayed", samples::completed("created")).await;
+    fixture.clock.advance(LEASE);
+    let listed = fixture.store.list(&Filter::default(), None, 10).await.expect("list").records;
+    let versions = Some(listed.iter().map(RecordSnapshot::version).collect());
+
+    assert_eq!(fixture.store.sweep(fixture.now(), 10).await.expect("sweep").marked_unknown, 1);
+    fixture.store.add_replays(&[(replayed.identity.id(), 2)]).await.expect("count replays");
+    let purge = AdminCommand { versions, ..samples::command(AdminAction::Purge) };
+    let results = fixture.other.apply(&[lapsed.identity.id(), replayed.identity.id()], &purge).await;
+    assert_eq!(results.expect("apply command"), [ActionResult::Done; 2]);
+}
+
 /// A command with too many IDs has no effect.
 pub async fn oversized_command_is_rejected(fixture: Fixture) {
     let owner = fixture.owner().await;
@@ -380,15 +427,18 @@ pub async fn update_requires_expected_version(fixture: Fixture) {
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
     assert!(!delete(&fixture, id, Expected::Absent).await);
-    assert!(!delete(&fixture, id, Expected::Version(samples::token(), State::Unknown)).await);
-    assert!(!delete(&fixture, id, Expected::Version(claim.token, State::Processing)).await);
-    assert!(delete(&fixture, id, Expected::Version(claim.token, State::Unknown)).await);
+    let ended = fixture.snapshot(&claim.identity).await.record.times.ended;
+    let later = ended.map(|ended| ended.after(Duration::from_micros(1)));
+    assert!(!delete(&fixture, id, Expected::Version(samples::token(), State::Unknown, ended)).await);
+    assert!(!delete(&fixture, id, Expected::Version(claim.token, State::Processing, ended)).await);
+    assert!(!delete(&fixture, id, Expected::Version(claim.token, State::Unknown, later)).await);
+    assert!(delete(&fixture, id, Expected::Version(claim.token, State::Unknown, ended)).await);
 }
 
 /// A heartbeat can renew an expired claim between reading and updating it, without changing its version.
 pub async fn update_spares_live_claim(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
-    let (id, expected) = (claim.identity.id(), Expected::Version(claim.token, State::Processing));
+    let (id, expected) = (claim.identity.id(), Expected::Version(claim.token, State::Processing, None));
     assert!(!delete(&fixture, id, expected).await);
     fixture.clock.advance(LEASE);
     assert!(delete(&fixture, id, expected).await);

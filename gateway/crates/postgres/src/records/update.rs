@@ -46,6 +46,7 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.add("is_new", Type::BOOL_ARRAY, |update| update.expected == Expected::Absent);
     input.add("expected_token", Type::BYTEA_ARRAY, |update| Some(&update.expected.version()?.0.as_bytes()[..]));
     input.add("expected_state", Type::TEXT_ARRAY, |update| Some(update.expected.version()?.1.name()));
+    input.add("expected_end", Type::TIMESTAMPTZ_ARRAY, |update| update.expected.version()?.2.map(PgTimestamp));
     input.add("audit_time", Type::TIMESTAMPTZ_ARRAY, |update| Some(PgTimestamp(update.audit.as_ref()?.at)));
     input.add("audit_id", Type::UUID_ARRAY, |update| Some(PgId(update.audit.as_ref()?.subject()?.id)));
     input.add("audit_entry", Type::TEXT_ARRAY, |update| Some(update.audit.as_ref()?.encode()));
@@ -58,7 +59,8 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
          ), locked AS MATERIALIZED (
              SELECT input.* FROM input JOIN oncekey.idempotency_keys AS k USING (id)
              WHERE NOT is_new AND k.namespace = $2
-                 AND (expected_token IS NULL OR k.token = expected_token AND k.state = expected_state)
+                 AND (expected_token IS NULL OR k.token = expected_token AND k.state = expected_state
+                     AND k.completed_at IS NOT DISTINCT FROM expected_end)
                  AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND (k.owner = {APPLICATION} OR EXISTS (
                      SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND alive_until > {NOW})))
                  AND {is_not_held}

@@ -143,6 +143,7 @@ async fn store_reads_the_resolution_as_one_of_its_own() {
     let command = |resolution: &Resolution| AdminCommand {
         action: AdminAction::Resolve(resolution.clone()),
         filter: None,
+        versions: None,
         may_correct: true,
         operator: samples::operator("call"),
     };

@@ -110,9 +110,7 @@ pub(crate) async fn apply(client: &RedisClient, Update { id, expected, put, audi
     update(client, reading, |reading| {
         let actual = match &reading.found {
             Some(found) if found.is_live() => return Ok(Plan::Return(false)),
-            Some(found) => {
-                found.value.decode().map_or(Expected::Corrupt, |record| Expected::Version(record.token, record.state))
-            }
+            Some(found) => found.value.decode().map_or(Expected::Corrupt, |record| Expected::of(&record)),
             None => Expected::Absent,
         };
         if actual != *expected {

@@ -9,10 +9,10 @@ use crate::error::Error;
 use crate::{audit_log, row};
 
 /// Selects the row ID of the record `?1`, and whether it may be changed: it is in the namespace `?2`, has
-/// the token `?3` and state `?4` unless they are NULL, and has no live claim at the time `?5`. It reads
-/// columns instead of decoding the record, so that operators can purge corrupt records.
+/// the token `?3`, state `?4` and end time `?6` unless the token is NULL, and has no live claim at the time `?5`. It
+/// reads columns instead of decoding the record, so that operators can purge corrupt records.
 const COMPARE: &str = "\
-    SELECT seq, namespace = ?2 AND (?3 IS NULL OR token = ?3 AND state = ?4)
+    SELECT seq, namespace = ?2 AND (?3 IS NULL OR token = ?3 AND state = ?4 AND ended IS ?6)
         AND NOT (state = 'processing' AND deadline > ?5 AND ifnull(alive_until > ?5, FALSE))
     FROM records LEFT JOIN nodes USING (owner) WHERE id = ?1";
 
@@ -24,8 +24,9 @@ pub(crate) fn apply(
     now: Timestamp,
 ) -> Result<bool, Error> {
     let Update { id, expected, put, audit } = update;
-    let (token, state) = expected.version().map(|(token, state)| (token.as_bytes(), state.name())).unzip();
-    let params = params![id.as_bytes(), namespace.as_str(), token, state, now.as_micros()];
+    let (token, state) = expected.version().map(|(token, state, _)| (token.as_bytes(), state.name())).unzip();
+    let ended = expected.version().and_then(|(.., ended)| ended).map(Timestamp::as_micros);
+    let params = params![id.as_bytes(), namespace.as_str(), token, state, now.as_micros(), ended];
     let found = connection.prepare_cached(COMPARE)?.query_row(params, |row| <(i64, bool)>::try_from(row)).optional()?;
     match (expected, found, put) {
         (Expected::Absent, None, None) => {}

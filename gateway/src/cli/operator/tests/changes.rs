@@ -1,14 +1,16 @@
 //! Tests of the `records resolve` and `records purge` commands.
 
+use std::io::{BufReader, Read};
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use oncekey_core::OperationId;
-use oncekey_store::{Resolution, State};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, Resolution, State};
 use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use super::{faulty_fixture, fixture, insert_record, records, state, try_records};
+use super::{faulty_fixture, fixture, insert_record, records, state, try_records, try_records_on};
 use crate::error::ExitStatus;
 
 const RETRY_HINT: &str = "The next retry of the same request executes again.";
@@ -134,7 +136,7 @@ async fn filter_requires_confirmation() {
     for input in ["", "\n", "n\n", "yessir\n"] {
         let output = try_records(&fixture, "purge --all", Some(input)).await;
         assert_eq!(output.status, ExitStatus::Failed, "{input:?}");
-        assert_eq!(output.streams(), ("", "Purge 1 record? [y/N] "), "{input:?}");
+        assert_eq!(output.streams(), ("", "Purge 1 record, including 1 with an unknown outcome? [y/N] "), "{input:?}");
     }
     assert_eq!(state(&fixture, id).await, Some(State::Unknown));
 
@@ -198,7 +200,7 @@ async fn concurrently_changed_record_is_skipped() {
     let (output, ()) = tokio::join!(records(&fixture, "purge --state unknown --yes"), concurrent_resolve);
     assert_eq!(output.stdout, format!("{purged}\n"));
     let expected = format!(
-        "{resolved} changed concurrently and no longer matches.\n\
+        "{resolved} has changed since it was read.\n\
          1 record skipped: still in use, or changed in the meantime.\n1 of 2 records changed.\n"
     );
     assert!(output.stderr.starts_with(&expected), "{output:?}");
@@ -274,5 +276,39 @@ async fn purging_an_unknown_record_requires_confirmation() {
         assert_eq!(try_records(&fixture, &command, Some("n\n")).await.status, ExitStatus::Failed);
         try_records(&fixture, &format!("{command}{flag}"), input).await.success();
         assert_eq!(state(&fixture, id).await, None);
+    }
+}
+
+#[tokio::test]
+async fn confirmation_applies_only_to_the_record_that_it_asked_about() {
+    let completed = || Resolution::Completed { response: samples::response("created"), token: samples::token() };
+    for (command, is_resolved) in
+        [("purge ID", false), ("purge --scope acc-1", false), ("resolve ID --as failed", true)]
+    {
+        let fixture = fixture();
+        let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+        if is_resolved {
+            fixture.store.resolve(id, completed()).await.unwrap();
+        }
+        // A colleague sets the outcome while the command waits for its answer.
+        let correction = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(completed())) };
+        let mut terminal = BufReader::new(SlowYes(|| {
+            let ids = [id];
+            let results = fixture.store.apply(&ids, &correction).now_or_never().unwrap().unwrap();
+            assert_eq!(results, [ActionResult::Done]);
+        }));
+        let output = try_records_on(&fixture, &command.replace("ID", &id.to_string()), Some(&mut terminal)).await;
+        assert!((output.stderr + &output.error).contains("has changed since it was read"), "{command}");
+        assert_eq!(state(&fixture, id).await, Some(State::Completed), "{command}");
+    }
+}
+
+/// A terminal that answers "y" after it has called a function.
+struct SlowYes<F>(F);
+
+impl<F: Fn()> Read for SlowYes<F> {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        self.0();
+        b"y\n".as_slice().read(buffer)
     }
 }

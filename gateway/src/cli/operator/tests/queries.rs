@@ -61,9 +61,14 @@ async fn client_input_is_escaped() {
         assert!(!output.stdout.contains('\u{202e}'));
     }
 
-    // JSON output keeps the exact value.
-    let output = records(&fixture, &format!("show {id} --json")).await;
-    assert_eq!(output.json()["scope"], scope);
+    // JSON output keeps the exact value, in escapes that any JSON parser reads.
+    let scope = "a\u{202e}b\u{e0041}é";
+    let id = fixture.claimed(scope, "k-1").await.identity.id();
+    for (command, pointer) in [("list", "/records/0/scope"), (&format!("show {id}"), "/scope")] {
+        let output = records(&fixture, &format!("{command} --json")).await;
+        assert!(output.stdout.contains(r#""a\u202eb\udb40\udc41é""#), "{output:?}");
+        assert_eq!(output.json().pointer(pointer), Some(&json!(scope)));
+    }
 }
 
 #[tokio::test]

@@ -58,11 +58,11 @@ async fn cli_and_api_report_the_same_records() {
     for (name, value) in expected.as_object().expect("object") {
         assert_eq!(&shown[name], value, "{name}");
     }
-    for name in ["fingerprint", "created_at", "started_at", "expires_at", "owner"] {
+    for name in ["fingerprint", "created_at", "started_at", "expires_at", "owner", "version"] {
         assert!(shown[name].is_string(), "{name}: {shown}");
     }
     assert!(shown.get("completed_at").is_some(), "{shown}");
-    assert_eq!(shown.as_object().expect("object").len(), 19, "every field should be checked above: {shown}");
+    assert_eq!(shown.as_object().expect("object").len(), 20, "every field should be checked above: {shown}");
 
     // A record can also be selected by its scope and key.
     let done =
