@@ -215,6 +215,7 @@ mod tests {
             ("keyed", 255.0),
             ("executed", 3.0),
             ("repeats", 28.0),
+            ("replayed", 12.0),
             ("key_reused", 32.0),
             ("in_progress", 15.0),
             ("accepted", 2.0),

@@ -40,9 +40,8 @@ async function main() {
   await opensRecordById(page);
   await showsRunningSearch(page);
   await purgesRecord(page);
-  await countsWhatBulkPurgeSkips(page);
-  await resolvesInBulkAfterDryRun(page);
-  await repeatsBulkCallUntilDoneOrStopped(page);
+  await saysWhatBulkPurgeLeaves(page);
+  await resolvesInBulk(page);
   await overview.reportsThatAllIsWell(page);
   await hidesActionsFromReadOnlyUsers(await newPage(browser));
   assert.deepEqual(errors, []);
@@ -108,7 +107,7 @@ async function opensRecordById(page) {
 async function showsRunningSearch(page) {
   let release;
   const gate = new Promise((resolve) => { release = resolve; });
-  await page.route(/scope=acc-other/, (route) => gate.then(() => route.continue()), { times: 1 });
+  await page.route(/records\?scope=acc-other/, (route) => gate.then(() => route.continue()), { times: 1 });
   await page.getByLabel("Scope", { exact: true }).fill("acc-other");
   await page.keyboard.press("Enter");
   await page.locator("#records-message", { hasText: "Searching…" }).waitFor();
@@ -119,19 +118,17 @@ async function showsRunningSearch(page) {
   assert.ok(await page.locator("#records-message").isHidden());
 }
 
-// The tests of long operations check these counts on the real API.
-async function countsWhatBulkPurgeSkips(page) {
-  const json = { matched: 5, changed: 5, skipped: 1, has_more: false };
+// The tests of the admin API check these counts. Real ones would need a running operation and 10,000 records.
+async function saysWhatBulkPurgeLeaves(page) {
+  const json = { matched: 10_000, changed: 10_000, unknown: 0, skipped: 1, has_more: true, versions: [] };
   await page.route("**/api/v1/records/purge", (route) => route.fulfill({ json }));
   await page.locator("#bulk").click();
   await page.getByRole("radio", { name: "Purge" }).check();
   await page.locator("#change-effect", { hasText: "Running operations are not purged" }).waitFor();
-  await page.locator("#change-dry-run").click();
-  const found = "Found 5 records. 1 running operation would be skipped.";
-  await page.locator("#change-result", { hasText: found }).waitFor();
+  await page.locator("#change-description", { hasText: /10,000 records.* It skips 1 running operation.* More records match/ }).waitFor();
   await page.screenshot({ path: `${screenshots}/bulk-purge.png` });
   await page.locator("#change-apply").click();
-  await page.locator("#change-result", { hasText: "Changed 5 of 5 records. Skipped 1 record" }).waitFor();
+  await page.locator("#change-result", { hasText: "Purged 10,000 of 10,000 records. More records match" }).waitFor();
   await page.locator("#change-cancel").click();
   await page.unroute("**/api/v1/records/purge");
 }
@@ -146,55 +143,14 @@ async function purgesRecord(page) {
   await page.keyboard.press("Escape");
 }
 
-async function resolvesInBulkAfterDryRun(page) {
+async function resolvesInBulk(page) {
   await search(page, "acc-many");
   await page.locator("#bulk").click();
   await page.getByLabel("Resolve as failed").check();
-  await page.locator("#change-dry-run").click();
-  await page.locator("#change-result", { hasText: "Found 2 records. Nothing was changed." }).waitFor();
   await page.screenshot({ path: `${screenshots}/bulk.png` });
-  await page.locator("#change-apply").click();
-  await page.locator("#change-result", { hasText: "Changed 2 of 2 records." }).waitFor();
+  await page.getByRole("button", { name: "Resolve 2 records" }).click();
+  await page.locator("#change-result", { hasText: "Resolved 2 of 2 records." }).waitFor();
   await page.locator("#change-cancel").click();
-}
-
-// Mocks the API, because a real second batch would need more than 10,000 records.
-async function repeatsBulkCallUntilDoneOrStopped(page) {
-  let responses = [];
-  let lastResponseGate = null;
-  await page.route("**/api/v1/records/resolve", async (route) => {
-    if (responses.length === 1 && lastResponseGate) await lastResponseGate;
-    await route.fulfill({ json: { ...responses.shift(), ids: [], retry: "" } });
-  });
-  const startBulkChange = async () => {
-    await page.locator("#bulk").click();
-    await page.getByLabel("Resolve as failed").check();
-    await page.locator("#change-apply").click();
-  };
-  responses = [
-    { matched: 10_000, changed: 9_999, has_more: true },
-    { matched: 10_000, changed: 10_000, has_more: true },
-    { matched: 7, changed: 6, has_more: false },
-  ];
-  await startBulkChange();
-  await page.locator("#change-result", { hasText: "Changed 20,005 of 20,006 records." }).waitFor();
-  assert.ok(await page.locator("#change-stop").isHidden());
-  await page.locator("#change-cancel").click();
-
-  let release;
-  lastResponseGate = new Promise((resolve) => { release = resolve; });
-  responses = [
-    { matched: 10_000, changed: 10_000, has_more: true },
-    { matched: 10_000, changed: 10_000, has_more: true },
-  ];
-  await startBulkChange();
-  await page.locator("#change-result", { hasText: "Changed 10,000 records so far…" }).waitFor();
-  await page.screenshot({ path: `${screenshots}/bulk-progress.png` });
-  await page.locator("#change-stop").click();
-  release();
-  await page.locator("#change-result", { hasText: "Stopped after changing 20,000 records." }).waitFor();
-  await page.locator("#change-cancel").click();
-  await page.unroute("**/api/v1/records/resolve");
 }
 
 async function hidesActionsFromReadOnlyUsers(page) {

@@ -64,7 +64,7 @@ async function showsFigures(page) {
 
   const tile = (label) => visibleText(page.locator("#totals > div", { hasText: label }));
   assert.equal(await tile("Repeat rate"), "Repeat rate 18.2% 2 repeats");
-  assert.equal(await tile("Key reuse"), "Key reuse 9.1% 1 request");
+  assert.equal(await tile("Key reused"), "Key reused 1 9.1% of requests");
   assert.equal(await tile("Unprotected"), "Unprotected 2 keyed requests");
   const route = (name) => visibleText(page.locator("#routes tbody tr", { hasText: name }));
   assert.match(await route("/orders"), /^\/orders at most once 10 20% 10% 0% – [\d.]+ m?s 4 0 0$/);
@@ -95,7 +95,7 @@ function useSteadyHour(metrics) {
     end: total.end - 60 * (59 - index),
     seconds: 60,
     requests: {
-      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1,
+      ...total.requests, keyed: 600, executed: 420, repeats: 150, replayed: 138, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1,
       // The measured latencies can be equal, and one line would then hide the other.
       execution_count: 420, execution_seconds: 21, overhead_count: 420, overhead_seconds: 1,
     },
@@ -126,7 +126,7 @@ async function drawsCharts(page, screenshots) {
   await page.getByRole("img", { name: "Records: latest 1,590, lowest 1,000, highest 1,590." }).waitFor();
 
   for (const [id, values] of [
-    ["chart-shares", "Repeats 25% Key reuse 5% In progress 2%"],
+    ["chart-shares", "Repeats 25% Key reused 5% In progress 2%"],
     ["chart-wait", "Mean 250 ms"],
   ]) {
     await page.locator(`#${id} .u-over`).hover();

@@ -16,6 +16,12 @@ if (location.hash.startsWith(TOKEN_FRAGMENT)) {
 // A new link in an open tab changes only the fragment, which does not load the page again.
 addEventListener("hashchange", () => location.hash.startsWith(TOKEN_FRAGMENT) && location.reload());
 
+// Loading the page again also removes the records that it shows.
+byId("sign-out").onclick = () => {
+  sessionStorage.removeItem(TOKEN_STORAGE_KEY);
+  location.reload();
+};
+
 /** The open token prompt, which all requests that receive a 401 share. */
 let pendingToken = null;
 
@@ -24,7 +30,10 @@ export const get = (path) => request("GET", path);
 /** Like `get`, for a request that may scan the store, or wait behind a scan. */
 export const getFromStore = (path) => request("GET", path, undefined, SCAN_TIMEOUT_MS);
 
-/** Sends a request and returns the parsed response. On a 401, prompts for a token and retries. */
+/**
+ * Sends a request and returns the parsed response. On a 401, prompts for a token and retries. An error has `detail` only
+ * if it comes from the admin API itself.
+ */
 export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS) {
   const headers = {};
   const token = sessionStorage.getItem(TOKEN_STORAGE_KEY);
@@ -37,7 +46,7 @@ export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS
     cache: "no-store",
     credentials: "omit",
     signal: AbortSignal.timeout(timeoutMs),
-  });
+  }).catch(() => Promise.reject(new Error("The server did not respond.")));
   if (response.status === 401) {
     // Skip the prompt if the user entered a new token while this request was in flight.
     if (token === sessionStorage.getItem(TOKEN_STORAGE_KEY)) {
@@ -48,7 +57,7 @@ export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS
   }
   if (!response.ok) {
     const problem = await response.json().catch(() => null);
-    throw Object.assign(new Error(problem?.detail ?? `HTTP ${response.status}`), { status: response.status });
+    throw Object.assign(new Error(problem?.detail ?? `HTTP ${response.status}`), { status: response.status, detail: problem?.detail });
   }
   return response.json();
 }
@@ -64,7 +73,7 @@ function promptForToken(errorMessage) {
   return new Promise((resolve) => {
     form.onsubmit = (event) => {
       event.preventDefault();
-      resolve(formValues(form).token);
+      resolve(formValues(form).token.trim());
       form.reset();
       dialog.close();
     };

@@ -2,10 +2,14 @@
 //
 // The form field `as` holds the chosen action: resolve an unknown outcome as `completed` or `failed`,
 // or `purge` (delete) the record.
+//
+// Every change names the versions of the records that the dialog describes, so it never affects a record that the
+// operator has not seen. After a change, the document gets the event `recordschange`.
 
 import { request, SCAN_TIMEOUT_MS } from "/dashboard/api.js";
-import { byId, formValues } from "/dashboard/dom.js";
-import { formatCount, formatNumber } from "/dashboard/format.js";
+import { button, byId, details, element, exact, formValues } from "/dashboard/dom.js";
+import { formatCount, formatName, formatNumber } from "/dashboard/format.js";
+import { parseResponse } from "/dashboard/input.js";
 
 const UNDO_STEPS = "On a resumable route, first undo the operation's steps and payments, because the retry repeats them. "
   + "Undo them only once retries have stopped running, by default after 23 hours, or a retry skips the undone steps and pays. "
@@ -26,146 +30,127 @@ const RESOLVE_TITLES = { unknown: "Resolve unknown outcome", "5xx": "Resolve rec
 
 export const isRecordedError = ({ state, response_status: status }) => state === "completed" && status >= 500;
 
-export function openResolveDialog(record, onChanged) {
-  const { id, state } = record;
-  const from = isRecordedError(record) ? "5xx" : state;
-  const title = RESOLVE_TITLES[from] ?? "Correct resolution";
-  const description = state === "completed" ? "Clients may already have received the earlier response." : "";
-  const actions = state === "failed" ? ["completed"] : ["completed", "failed"];
-  openDialog({ title, description, actions }, async (values) => {
-    // An outdated page must not replace another operator's decision, or resolve the retry that followed it.
-    const seen = { from, started_at: record.started_at };
-    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), ...seen });
-    onChanged();
-  });
+const send = (method, path, body) => request(method, `/api/v1/records/${path}`, body, SCAN_TIMEOUT_MS);
+const recordSubject = ({ scope, key, id, state, response_status: status }) =>
+  [["Scope", scope], ["Key", key], ["Operation ID", id], ["State", status ? `${state} with status ${status}` : state]];
+
+export function openResolveDialog(record) {
+  const { id, state, version } = record;
+  const title = RESOLVE_TITLES[isRecordedError(record) ? "5xx" : state] ?? "Correct resolution";
+  openDialog(title, recordSubject(record), () => ({
+    description: state === "completed" ? "Clients may already have received the earlier response." : "",
+    actions: state === "failed" ? ["completed"] : ["completed", "failed"],
+    apply: (as, body) => send("POST", `${id}/resolve`, { ...body, version }).then(() => `Resolved as ${as}.`),
+  }));
 }
 
-export function openPurgeDialog({ id, state }, onChanged) {
-  const description = state === "unknown" ? "This operation may have taken effect. Resolve it unless a duplicate is harmless." : "";
-  openDialog({ title: "Purge record", description, actions: ["purge"] }, async (values) => {
-    await request("DELETE", `/api/v1/records/${encodeURIComponent(id)}`, requestBody(values));
-    onChanged();
-  });
+export function openPurgeDialog(record) {
+  const warnings = { unknown: "may have taken effect. Resolve it", completed: "has executed. Keep its record" };
+  openDialog("Purge record", recordSubject(record), () => ({
+    description: warnings[record.state] ? `This operation ${warnings[record.state]} unless a duplicate is harmless.` : "",
+    actions: ["purge"],
+    apply: (_, body) => send("DELETE", record.id, { ...body, version: record.version }).then(() => "Purged."),
+  }));
 }
 
-export function openBulkDialog(searchValues, onChanged) {
-  const title = "Change matching records";
-  const conditions = Object.entries(searchValues).filter(([, value]) => value !== "");
-  if (conditions.length === 0) {
-    openDialog({ title, description: "Enter at least one search filter first.", actions: [] });
-    return;
-  }
-  if (searchValues.status) {
-    openDialog({ title, description: "A recorded 5xx cannot be changed in bulk. Open each record instead.", actions: [] });
-    return;
-  }
+/** Counts the records that match `search`, and then offers to change exactly those. */
+export function openBulkDialog(search) {
+  const conditions = Object.entries(search).filter(([, value]) => value !== "");
   const filter = Object.fromEntries(conditions);
-  const summary = conditions.map(([name, value]) => `${name} = ${value}`).join(", ");
-  const description = `Filter: ${summary}. Resolving affects only unknown records. A response can go to only one scope.`;
-  const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
-  openDialog(options, async (values, dryRun, progress) => {
-    const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";
-    const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, SCAN_TIMEOUT_MS);
-    if (dryRun) {
-      const { matched, skipped, has_more: hasMore } = await sendBatch();
-      const running = skipped ? ` ${formatCount(skipped, "running operation")} would be skipped.` : "";
-      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}.${running} Nothing was changed.`;
-    }
-    const message = await runBatches(sendBatch, progress);
-    onChanged();
-    return message;
+  openDialog("Change matching records", conditions.map(([name, value]) => [formatName(name), value]), async () => {
+    if (conditions.length === 0) throw new Error("Search with at least one filter first.");
+    if (filter.status) throw new Error("A recorded 5xx cannot be changed in bulk. Open each record instead.");
+    const { matched, unknown, skipped, versions, has_more: hasMore } = await send("POST", "purge", { filter, dry_run: true });
+    const running = skipped ? ` It skips ${formatCount(skipped, "running operation")}.` : "";
+    const more = hasMore ? " More records match, so repeat the change afterwards." : "";
+    const count = (as) => (as === "purge" ? matched : unknown);
+    return {
+      description: `A purge affects ${formatCount(matched, "record")}, including ${formatNumber(unknown)} unknown.${running} `
+        + `Resolving affects only the unknown ones.${more}`,
+      actions: ["completed", "failed", "purge"],
+      count,
+      async apply(as, body) {
+        const { changed } = await send("POST", as === "purge" ? "purge" : "resolve", { ...body, filter, versions });
+        const rest = changed < count(as) ? " The others are in use, or have changed since they were counted." : "";
+        return `${as === "purge" ? "Purged" : "Resolved"} ${formatNumber(changed)} of ${formatCount(count(as), "record")}.${rest}${more}`;
+      },
+    };
   });
 }
 
-const recordCount = (count) => formatCount(count, "record");
+// A dialog belongs to the view that it was opened from.
+addEventListener("popstate", () => byId("change")?.close());
 
-/** Repeats a bulk call until no records remain or the user stops it, and returns a summary. */
-async function runBatches(sendBatch, progress) {
-  let totalMatched = 0;
-  let totalChanged = 0;
-  for (;;) {
-    const { matched, changed, skipped, has_more: hasMore } = await sendBatch();
-    // Records that one batch skipped can match again in the next, so `matched` cannot be summed.
-    totalMatched = Math.max(totalMatched, totalChanged + matched);
-    totalChanged += changed;
-    const rest = skipped ? ` Skipped ${recordCount(skipped)}: still in use, or changed in the meantime.` : "";
-    if (!hasMore) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.${rest}`;
-    const count = recordCount(totalChanged);
-    if (progress.stopped) return `Stopped after changing ${count}. More records match.`;
-    if (changed === 0) return `Stopped after changing ${count}. The rest are being modified concurrently.`;
-    progress.report(`Changed ${count} so far…`);
-  }
-}
+/**
+ * Opens a dialog about `subject`, which is a list of labels and values. `prepare` returns the `description`, the
+ * `actions`, the function `apply(action, body)` that returns the result's text, and for a bulk change `count(action)`.
+ *
+ * Each call creates its own elements, so a late answer cannot appear in a dialog that was opened afterwards.
+ */
+async function openDialog(title, subject, prepare) {
+  byId("change")?.remove();
+  const dialog = document.body.appendChild(byId("change-template").content.firstElementChild.cloneNode(true));
+  const part = (name) => dialog.querySelector(`#change-${name}`);
+  const describeSubject = () => details(subject.map(([label, value]) => [label, exact(value)]));
+  const report = (textContent, className) => {
+    Object.assign(part("result"), { textContent, className });
+    part("cancel").scrollIntoView({ block: "nearest" });
+  };
+  part("title").textContent = title;
+  part("title").after(describeSubject());
+  part("cancel").onclick = () => dialog.close();
+  // Ignore the second half of a double click, whose first half may have opened this dialog under the pointer.
+  part("apply").onclick = (event) => event.detail < 2;
+  dialog.showModal();
+  const plan = await Promise.resolve().then(prepare).catch((error) => report(error.message, "error"));
+  part("description").textContent = plan?.description ?? "";
+  if (!plan) return;
 
-function requestBody({ as, reason, status, type, body }) {
-  if (as === "purge") return { reason };
-  if (as === "failed") return { as, reason };
-  const headers = type ? [["content-type", type]] : [];
-  return { as, reason, response: { status: Number(status), headers, body } };
-}
-
-/** Opens the dialog. `apply(values, dryRun, progress)` returns a message, or nothing to close it. */
-function openDialog({ title, description = "", actions, allowDryRun = false }, apply) {
-  const form = byId("change-form");
-  form.reset();
-  byId("change-title").textContent = title;
-  byId("change-description").textContent = description;
-  byId("change-result").textContent = "";
-  byId("change-action").hidden = actions.length < 2;
-  byId("change-dry-run").hidden = !allowDryRun;
-  byId("change-apply").hidden = actions.length === 0;
-  for (const radio of form.querySelectorAll("[name=as]")) {
-    radio.closest("label").hidden = !actions.includes(radio.value);
+  const form = part("form");
+  for (const radio of form.elements.as) {
+    radio.closest("label").hidden = !plan.actions.includes(radio.value);
     // There is no safe default, so preselect an action only if it is the only one.
-    radio.checked = actions.length === 1 && radio.value === actions[0];
-    radio.required = actions.length > 1;
+    radio.checked = plan.actions.length === 1 && radio.value === plan.actions[0];
   }
-  form.onchange = renderEffect;
-  form.onsubmit = (event) => {
+  part("action").hidden = plan.actions.length < 2;
+  part("fields").hidden = false;
+  form.onchange = () => {
+    const { as } = formValues(form);
+    part("response").hidden = as !== "completed";
+    part("effect").textContent = EFFECTS[as] ?? "";
+    part("apply").disabled = !as || plan.count?.(as) === 0;
+    if (as) part("apply").textContent = `${as === "purge" ? "Purge" : "Resolve"} ${plan.count ? formatCount(plan.count(as), "record") : "record"}`;
+  };
+  form.onchange();
+
+  const setLocked = (isLocked) => {
+    part("fields").disabled = part("apply").disabled = isLocked;
+    part("cancel").textContent = isLocked ? "Close" : "Cancel";
+  };
+  form.onsubmit = async (event) => {
     event.preventDefault();
-    if (apply) submit(apply, { dryRun: false });
+    const { as, reason, ...fields } = formValues(form);
+    const body = { as: as === "purge" ? undefined : as, reason: reason || undefined };
+    try {
+      if (as === "completed") body.response = parseResponse(fields);
+    } catch (error) {
+      return report(error.message, "error");
+    }
+    // The dialog stays locked unless the input was invalid. A second call would report that nothing has changed.
+    setLocked(true);
+    report("Applying the change. Closing this dialog does not stop it.", "");
+    const { text, error } = await plan.apply(as, body).then((text) => ({ text }), (error) => ({ error }));
+    if (error?.status === 400) setLocked(false);
+    const message = text ?? error.detail ?? `${error.message} The change may have been applied, so check the audit log.`;
+    report(message, error ? "error" : "ok");
+    if (!dialog.open || !dialog.isConnected) addNotice([element("strong", `${title}: ${message}`), describeSubject()], error ? "error" : "ok");
+    else if (!error && !plan.count) dialog.close();
+    document.dispatchEvent(new Event("recordschange"));
   };
-  byId("change-dry-run").onclick = () => submit(apply, { dryRun: true });
-  byId("change-cancel").onclick = () => byId("change").close();
-  renderEffect();
-  byId("change").showModal();
 }
 
-function renderEffect() {
-  const action = formValues(byId("change-form")).as;
-  byId("change-response").hidden = action !== "completed";
-  byId("change-effect").textContent = EFFECTS[action] ?? "";
-  byId("change-effect").hidden = !action;
-}
-
-async function submit(apply, { dryRun }) {
-  const form = byId("change-form");
-  if (!form.reportValidity()) return;
-  const dialog = byId("change");
-  const result = byId("change-result");
-  const stopButton = byId("change-stop");
-  const buttons = form.querySelectorAll("button");
-  for (const button of buttons) button.disabled = button !== stopButton;
-  const progress = {
-    stopped: false,
-    report(message) {
-      stopButton.hidden = false;
-      result.textContent = message;
-    },
-  };
-  // Closing the dialog also stops a bulk change after the current batch.
-  stopButton.onclick = dialog.onclose = () => {
-    progress.stopped = true;
-    stopButton.disabled = true;
-  };
-  try {
-    const message = await apply(formValues(form), dryRun, progress);
-    if (message) result.textContent = message;
-    else dialog.close();
-  } catch (error) {
-    result.textContent = error.message;
-  } finally {
-    for (const button of buttons) button.disabled = false;
-    stopButton.hidden = true;
-  }
+/** Shows the result of a change whose dialog has been closed, until the operator dismisses it. */
+function addNotice(content, color) {
+  const notice = element("li", [element("div", content), button("Dismiss", () => notice.remove())], { class: color });
+  byId("notices").append(notice);
 }

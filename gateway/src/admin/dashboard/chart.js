@@ -24,6 +24,7 @@ export class Chart {
   #tooltip = element("div", [], { class: "tooltip", hidden: "" });
   #empty;
   #timeRange = [0, 1];
+  #columns = [];
 
   /**
    * Creates a chart in the element `id`. The options are:
@@ -32,6 +33,7 @@ export class Chart {
    * - `format`: formats a value with its unit.
    * - `minTop`: the lowest maximum of the value axis, which keeps an idle chart from magnifying noise.
    * - `steps`: the allowed distances between ticks on the value axis, if not decimal.
+   * - `isStacked`: draws the series as bands on top of each other, so that equal values do not hide each other.
    * - `emptyText`: shown if there is no value to draw.
    */
   constructor(id, options) {
@@ -48,10 +50,11 @@ export class Chart {
 
   /** Draws a response of `/api/v1/metrics`. */
   render({ intervals, total }) {
-    const { series } = this.#options;
+    const { series, isStacked } = this.#options;
     const columns = series.map(({ value }) => intervals.map((interval) => value(interval) ?? null));
+    this.#columns = columns;
     this.#timeRange = [Math.min(intervals[0].end, total.end - MIN_SPAN_SECONDS), total.end];
-    this.#plot.setData([intervals.map(({ end }) => end), ...columns]);
+    this.#plot.setData([intervals.map(({ end }) => end), ...(isStacked ? stack(columns) : columns)]);
     const hasValues = columns.flat().some((value) => value !== null);
     this.#empty.hidden = hasValues;
     // One series needs no legend, because the chart's title names it.
@@ -76,7 +79,7 @@ export class Chart {
   }
 
   #plotOptions() {
-    const { series, format, minTop, steps } = this.#options;
+    const { series, format, minTop, steps, isStacked } = this.#options;
     const axis = {
       stroke: themeColor("muted"),
       font: `11px ${getComputedStyle(document.body).fontFamily}`,
@@ -102,8 +105,8 @@ export class Chart {
       series: [{}, ...series.map(({ name, color }, index) => ({
         label: name,
         stroke: themeColor(color),
-        fill: index === 0 ? () => `${themeColor(color)()}1a` : undefined,
-        width: 1.75,
+        fill: isStacked || index === 0 ? () => themeColor(color)() + (isStacked ? "" : "1a") : undefined,
+        width: isStacked ? 1 : 1.75,
         points: { show: false, size: 5, fill: themeColor(color), filter: isolatedPoints },
       }))],
       hooks: { setCursor: [() => this.#renderTooltip()] },
@@ -117,7 +120,7 @@ export class Chart {
     if (this.#tooltip.hidden) return;
     const { series, format } = this.#options;
     const rows = series.map((item, column) =>
-      element("div", [element("span", seriesLabel(item)), " ", element("b", format(data[column + 1][index]))]));
+      element("div", [element("span", seriesLabel(item)), " ", element("b", format(this.#columns[column][index]))]));
     this.#tooltip.replaceChildren(element("time", formatTime(data[0][index])), ...rows);
     const width = this.#tooltip.offsetWidth;
     const fitsRight = left + TOOLTIP_OFFSET + width <= over.clientWidth;
@@ -127,6 +130,10 @@ export class Chart {
 }
 
 const seriesLabel = ({ name, color }) => [element("i", [], { class: `swatch ${color}` }), name];
+
+/** Adds the later series to each series. They are drawn over it, which leaves a band as high as its own value. */
+const stack = (columns) => columns.map((values, first) =>
+  values.map((value, index) => (value === null ? null : columns.slice(first).reduce((sum, column) => sum + column[index], 0))));
 
 /** Selects the values between two gaps, which a line alone would leave invisible. */
 function isolatedPoints(plot, seriesIndex) {

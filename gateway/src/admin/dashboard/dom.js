@@ -22,11 +22,15 @@ export function button(label, onClick, attributes = {}) {
 /** Creates a label in one of the colors `ok`, `warning`, `error`, `info` and `neutral`. */
 export const badge = (text, color) => element("span", text, { class: `badge ${color}` });
 
-/** Shows client-supplied text on one line. The tooltip has the part that does not fit. */
-export function clipped(text) {
-  const visible = escapeInvisible(text);
-  return element("bdi", visible, { class: "clipped", title: visible });
-}
+/** Shows client-supplied text exactly. A space at either end is escaped, because nobody would see it. */
+export const exact = (text, attributes = { class: "code" }) => element("bdi", escapeInvisible(text).replace(/^ | $/g, "\\u{20}"), attributes);
+
+/** Like `exact`, on one line. The tooltip has the part that does not fit. */
+export const clipped = (text) => exact(text, { class: "clipped", title: escapeInvisible(text) });
+
+/** Shows pairs of a label and its content. */
+export const details = (rows) =>
+  element("dl", rows.flatMap(([label, value]) => [element("dt", label), element("dd", value)]), { class: "details" });
 
 export const numberCell = (content) => element("td", content, { class: "number" });
 
@@ -59,19 +63,15 @@ export function updateTable(id, rows) {
 
 export const formValues = (form) => Object.fromEntries(new FormData(form));
 
-/** Sets or removes a query parameter of the page, so that a link shows the same view. */
-export function setPageParameter(name, value) {
-  const url = new URL(location);
-  if (value === null) url.searchParams.delete(name);
-  else url.searchParams.set(name, value);
-  history.replaceState(null, "", url);
-}
-
 const formatAge = (timestamp) => `${formatDuration((Date.now() - Date.parse(timestamp)) / 1000)} ago`;
 
 /** Renders an RFC 3339 timestamp as "5 min ago", with the local time as a tooltip. */
 export const relativeTime = (timestamp) =>
   element("time", formatAge(timestamp), { datetime: timestamp, title: new Date(timestamp).toLocaleString(undefined, { hourCycle: "h23" }) });
+
+/** Says when data was read from the store, and offers to read it again. */
+export const readNotice = (date, reload) =>
+  [element("span", ["Read ", relativeTime(date.toISOString()), ". "]), button("Refresh", reload, { class: "link" })];
 
 /** Keeps the ages correct in lists that are not reloaded. */
 export function refreshRelativeTimes() {

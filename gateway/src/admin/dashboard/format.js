@@ -54,6 +54,6 @@ export function formatTime(unixSeconds, withSeconds = true) {
 /** Turns an API name such as `at_most_once` into words. */
 export const formatName = (name) => name.replaceAll("_", " ");
 
-/** Escapes control and bidirectional characters, which could make one string look like another. */
+/** Escapes control and bidirectional characters and unusual spaces, which could make one string look like another. */
 export const escapeInvisible = (text) =>
-  text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
+  text.replace(/(?! )[\p{Cc}\p{Cf}\p{Z}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);

@@ -2,12 +2,13 @@
 
 import { get } from "/dashboard/api.js";
 import { renderAttention, renderStatus } from "/dashboard/attention.js";
-import { byId, refreshRelativeTimes, setPageParameter } from "/dashboard/dom.js";
+import { byId, refreshRelativeTimes } from "/dashboard/dom.js";
 import { formatDuration, formatTime } from "/dashboard/format.js";
-import { openRecord } from "/dashboard/record.js";
-import { initSearch, loadAttentionRecords, searchIfNeeded } from "/dashboard/records.js";
+import { initRecord } from "/dashboard/record.js";
+import { initSearch, loadAttentionRecords, refreshLists } from "/dashboard/records.js";
 import { renderStore } from "/dashboard/store.js";
 import { renderKeyReuse, renderTraffic, renderUnmatched } from "/dashboard/traffic.js";
+import { follow, navigate } from "/dashboard/url.js";
 
 const POLL_INTERVAL_MS = 5000;
 const DEFAULT_RANGE = "15m";
@@ -61,7 +62,6 @@ function renderGateway({ status, metrics, unmatched, keyReuse }) {
 async function refreshRecords() {
   if (isLoadingRecords || !gateway?.status) return;
   isLoadingRecords = true;
-  searchIfNeeded();
   records = await loadAttentionRecords().catch((error) => ({ error }));
   isLoadingRecords = false;
   renderAttention(gateway, records);
@@ -73,6 +73,7 @@ async function refresh() {
   await refreshGateway();
   // Do not wait for the store. The gateway's own figures must keep updating during a store outage.
   refreshRecords();
+  refreshLists();
 }
 
 async function poll() {
@@ -83,15 +84,15 @@ async function poll() {
   }
 }
 
-const parameters = new URLSearchParams(location.search);
-ranges.value = DEFAULT_RANGE;
-// A value that no radio button has leaves the default selected.
-ranges.value = parameters.get("range");
-byId("range").onchange = () => {
-  setPageParameter("range", ranges.value === DEFAULT_RANGE ? null : ranges.value);
-  refreshGateway();
-};
+follow(["range"], ({ range }) => {
+  ranges.value = DEFAULT_RANGE;
+  // A value that no radio button has leaves the default selected.
+  ranges.value = range;
+  if (gateway) refreshGateway();
+});
+byId("range").onchange = () => navigate({ range: ranges.value === DEFAULT_RANGE ? "" : ranges.value }, { replace: true });
 document.addEventListener("visibilitychange", refresh);
-const onRecordChanged = initSearch(refreshRecords);
-if (parameters.get("id")) openRecord(parameters.get("id"), onRecordChanged);
+document.addEventListener("recordschange", refreshRecords);
+initSearch();
+initRecord();
 poll();

@@ -1,9 +1,12 @@
 // The dialog that shows a record's details, history, response and available actions.
 
 import { getFromStore } from "/dashboard/api.js";
+import { describeEntry } from "/dashboard/audit.js";
 import { isRecordedError, openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
-import { badge, button, byId, element, relativeTime, setPageParameter } from "/dashboard/dom.js";
+import { badge, button, byId, details, element, exact, readNotice, relativeTime } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
+import { UUID } from "/dashboard/input.js";
+import { follow, navigate } from "/dashboard/url.js";
 
 const STATE_COLORS = { completed: "ok", unknown: "error", failed: "warning", processing: "info" };
 
@@ -24,26 +27,47 @@ export const stateBadge = (record) =>
 
 export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString(undefined, { hourCycle: "h23" });
 
-/** Opens a record and puts its ID in the URL, so that the link can be shared. */
-export async function openRecord(id, onChanged) {
+/** Counts loads, so that a late answer never replaces a newer one or another record's. */
+let latestLoad = 0;
+/** The ID in the page's URL, or an empty string. */
+let openId = "";
+
+/** Keeps the dialog on the record whose ID is in the page's URL. */
+export function initRecord() {
   const dialog = byId("record");
-  if (!dialog.open) {
-    setPageParameter("id", id);
-    dialog.onclose = () => setPageParameter("id", null);
-    dialog.showModal();
-  }
-  const reload = () => {
-    openRecord(id, onChanged);
-    onChanged();
-  };
-  const body = byId("record-body");
-  body.replaceChildren("Loading…");
+  // The event arrives late, so the dialog may show another record by then.
+  dialog.onclose = () => dialog.open || navigate({ id: "" });
+  document.addEventListener("recordschange", () => load());
+  follow(["id"], ({ id }) => {
+    openId = id;
+    byId("record-id").textContent = escapeInvisible(id);
+    if (!id) dialog.close();
+    else if (!dialog.open) dialog.showModal();
+    load();
+  });
+}
+
+async function load({ withResponse = false } = {}) {
+  const [number, started] = [++latestLoad, new Date()];
+  byId("record-body").replaceChildren("Loading…");
+  if (!openId) return;
+  const sections = await readSections(openId, withResponse).catch((error) => [element("p", error.message, { class: "error" })]);
+  if (number !== latestLoad) return;
+  byId("record-body").replaceChildren(element("p", readNotice(started, () => load()), { class: "note" }), ...sections);
+}
+
+async function readSections(id, withResponse) {
+  if (id.match(UUID)?.[0] !== id) throw new Error("This is not an operation ID, which is a UUID. To find a key, use the search.");
   try {
-    const record = await getFromStore(`/api/v1/records/${encodeURIComponent(id)}`);
-    const sections = [causeNotice, errorNotice, detailList, historySection, responseSection].map((section) => section(record));
-    body.replaceChildren(...sections, actionBar(record, reload));
+    const record = await getFromStore(`/api/v1/records/${id}?body=${withResponse}`);
+    return [causeNotice, errorNotice, detailList, historySection, responseSection, actionBar].map((section) => section(record));
   } catch (error) {
-    body.replaceChildren(element("p", error.message));
+    if (error.status !== 404) throw error;
+    // Only the audit log can tell a purged record from one that never existed.
+    const [entry] = (await getFromStore(`/api/v1/audit?id=${id}&limit=1`)).audit;
+    if (entry?.action !== "purge") throw error;
+    const rows = [["Scope", exact(entry.scope)], ["Key", exact(entry.key)], ["Reason", escapeInvisible(entry.reason || "–")]];
+    return [element("p", [element("strong", "There is no record."), ` ${describeEntry(entry)}, `, relativeTime(entry.at), "."]), details(rows)];
   }
 }
 
@@ -61,19 +85,17 @@ function errorNotice(record) {
 }
 
 function detailList(record) {
-  const code = (text) => element("bdi", escapeInvisible(text), { class: "code" });
-  const rows = [
+  return details([
     ["State", stateBadge(record)],
-    ["Request", code(`${record.method} ${record.path}`)],
-    ["Route", code(record.route)],
-    ["Operation ID", code(record.id)],
-    ["Scope", [code(record.scope), element("span", ` from ${escapeInvisible(record.scope_source)}`, { class: "note" })]],
-    ["Key", code(record.key)],
-    ["Namespace", code(record.namespace)],
-    ["Fingerprint", code(record.fingerprint)],
+    ["Request", exact(`${record.method} ${record.path}`.trim())],
+    ["Route", exact(record.route)],
+    ["Operation ID", exact(record.id)],
+    ["Scope", [exact(record.scope), element("span", ` from ${escapeInvisible(record.scope_source)}`, { class: "note" })]],
+    ["Key", exact(record.key)],
+    ["Namespace", exact(record.namespace)],
+    ["Fingerprint", exact(record.fingerprint)],
     ["Expires", record.expires_at ? formatExpiry(record) : "Not while processing"],
-  ];
-  return element("dl", rows.flatMap(([label, value]) => [element("dt", label), element("dd", value)]), { class: "details" });
+  ]);
 }
 
 function historySection(record) {
@@ -82,19 +104,15 @@ function historySection(record) {
   return element("section", [element("h3", "History"), element("ol", items, { class: "history" })]);
 }
 
-/** Loads the response only on demand, because it may be large or sensitive. */
-function responseSection(record) {
-  if (record.response_status === null) return "";
-  const section = element("div");
-  const load = async () => {
-    const { response } = await getFromStore(`/api/v1/records/${encodeURIComponent(record.id)}?body=true`);
-    const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
-    section.replaceChildren(element("pre", [response.status, ...headers, "", formatBody(response)].join("\n")));
-  };
-  const failure = element("p", [], { class: "error" });
-  const onClick = () => load().catch((error) => { failure.textContent = error.message; });
-  section.append(button("Show recorded response", onClick, { id: "show-response" }), failure);
-  return section;
+/**
+ * Loads the response only on demand, because it may be large or sensitive. The whole record is read again with it, or the
+ * response could belong to a later outcome than the details.
+ */
+function responseSection({ response, response_status: status }) {
+  if (status === null) return "";
+  if (!response) return button("Show recorded response", () => load({ withResponse: true }), { id: "show-response" });
+  const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
+  return element("pre", [response.status, ...headers, "", formatBody(response)].join("\n"));
 }
 
 function formatBody(response) {
@@ -104,17 +122,17 @@ function formatBody(response) {
   return response.body.split("\n").map(escapeInvisible).join("\n");
 }
 
-function actionBar(record, onChanged) {
+function actionBar(record) {
   const { state, history } = record;
   // A running operation cannot be changed.
   if (state === "processing") return "";
   const isResolved = history.findLast(({ at }) => at)?.event === "resolved";
   const isDoubtful = state === "unknown" || isRecordedError(record);
-  const resolve = () => openResolveDialog(record, onChanged);
+  const resolve = () => openResolveDialog(record);
   const buttons = [
     isDoubtful ? button("Resolve…", resolve, { id: "resolve", class: "primary" }) : null,
     isResolved && !isDoubtful ? button("Correct…", resolve, { id: "correct" }) : null,
-    button("Purge…", () => openPurgeDialog(record, onChanged), { id: "purge" }),
+    button("Purge…", () => openPurgeDialog(record), { id: "purge" }),
   ];
   return element("div", [
     element("div", buttons, { class: "actions requires-write" }),

@@ -1,26 +1,27 @@
-// The record search, and the queries for records that need attention.
+// The record search with its audit log, and the queries for records that need attention.
 
 import { getFromStore } from "/dashboard/api.js";
+import { auditRow } from "/dashboard/audit.js";
 import { isRecordedError, openBulkDialog } from "/dashboard/change.js";
 import { button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
-import { formatExpiry, openRecord, stateBadge } from "/dashboard/record.js";
+import { formatNumber } from "/dashboard/format.js";
+import { cleanPasted, UUID } from "/dashboard/input.js";
+import { Listing } from "/dashboard/listing.js";
+import { formatExpiry, stateBadge } from "/dashboard/record.js";
+import { follow, navigate } from "/dashboard/url.js";
 
-const PAGE_SIZE = 20;
-/** A search that fails after this long is not repeated automatically. */
-const SLOW_SEARCH_MS = 30_000;
+const NO_FILTER = { scope: "", key: "", route: "", state: "", status: "", older_than: "" };
+const NO_MATCH = "No matching records. Scope, key and route must match exactly. "
+  + "Expired records are not listed, and an operation whose transaction is still open is invisible until it commits.";
 const MAX_ATTENTION_RECORDS = 50;
 /** A record that has been processing for longer than this needs attention. */
 export const STUCK_MINUTES = 5;
 export const STUCK_AFTER = `${STUCK_MINUTES}m`;
 
-/** The current search as `{ filter, cursor, failed }`, or null before the first one. */
-let current = null;
-let onChanged = null;
+const records = new Listing({ id: "records", toRow: searchRow, emptyText: (hasFilter) => (hasFilter ? NO_MATCH : "The store has no records.") });
+const audit = new Listing({ id: "audit", toRow: auditRow, emptyText: (hasFilter) => (hasFilter ? "No matching entries." : "No entries.") });
 
-function listRecords(filter, limit) {
-  const params = Object.entries({ ...filter, limit }).filter(([, value]) => value);
-  return getFromStore(`/api/v1/records?${new URLSearchParams(params)}`);
-}
+const listRecords = (filter, limit) => getFromStore(`/api/v1/records?${new URLSearchParams({ ...filter, limit })}`);
 
 /** Loads unknown outcomes and long-running operations. */
 export async function loadAttentionRecords() {
@@ -33,7 +34,7 @@ export async function loadAttentionRecords() {
 
 /** Returns a table row with the columns State, Request, Result, Scope, Key and Claimed. */
 export function summaryRow(record) {
-  const open = button(stateBadge(record), () => openRecord(record.id, onChanged), { class: "plain", "data-id": record.id });
+  const open = button(stateBadge(record), () => navigate({ id: record.id }), { class: "plain", "data-id": record.id });
   const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
   const deadline = isRecordedError(record) ? element("span", ` until ${formatExpiry(record)}`, { class: "note" }) : null;
   return element("tr", [
@@ -48,81 +49,49 @@ export function summaryRow(record) {
 
 function searchRow(record) {
   const row = summaryRow(record);
-  // The SQL interface counts neither, because a failed attempt rolls back and a replay writes nothing.
-  const counts = [record.attempts, record.replays].map((count) => (record.scope_source === "sql" ? "–" : String(count)));
-  row.append(...counts.map((count) => numberCell(count)));
+  row.append(numberCell(formatNumber(record.attempts)), numberCell(formatNumber(record.replays)));
   return row;
 }
 
-/** Shows the first page of records that match the search form. */
-function search() {
-  const filter = formValues(byId("search"));
-  // Hide the results of another filter, which would look like the answer while the search is running.
-  if (JSON.stringify(filter) !== JSON.stringify(current?.filter)) byId("records").hidden = byId("more").hidden = true;
-  current = { filter, cursor: null, failed: false };
-  return loadPage();
+/** Shows the records that match the filter in the page's URL, and the audit log of its scope and key. */
+async function search(filter) {
+  for (const [name, value] of Object.entries(filter)) byId("search").elements[name].value = value;
+  const [isEmpty] = await Promise.all([records.load(filter), audit.load({ scope: filter.scope, key: filter.key })]);
+  if (!isEmpty || filter !== records.filter) return;
+  // Put the cleaned values into the URL and the form, so that the operator sees what the list and a bulk change use.
+  const cleaned = Object.entries(filter).map(([name, value]) => [name, cleanPasted(value)]);
+  if (cleaned.some(([name, value]) => value !== filter[name])) navigate(Object.fromEntries(cleaned), { replace: true });
 }
 
-/** Runs the first search, and repeats one that failed while the store or the gateway was unavailable. */
-export function searchIfNeeded() {
-  if (current === null) search();
-  else if (current.failed) loadPage();
-}
-
-async function loadPage() {
-  const request = current;
-  const message = byId("records-message");
-  // An automatic repetition keeps the error on the page.
-  if (!request.failed) message.textContent = "Searching… In a large store, this can take up to a minute.";
-  message.hidden = false;
-  request.failed = false;
-  const hasFilter = Object.values(request.filter).some((value) => value);
-  const started = performance.now();
-  byId("more").disabled = true;
-  const page = await listRecords({ ...request.filter, cursor: request.cursor }, PAGE_SIZE).catch((error) => ({ error }));
-  if (request !== current) return;
-  const rows = byId("records").tBodies[0];
-  if (request.cursor === null) rows.replaceChildren();
-  if (page.error) {
-    // An invalid filter would fail again. So would a scan that ran out of time, and it would keep the store busy.
-    const wasSlowScan = hasFilter && performance.now() - started > SLOW_SEARCH_MS;
-    request.failed = page.error.status !== 400 && !wasSlowScan;
-  } else {
-    rows.append(...page.records.map(searchRow));
-    request.cursor = page.next;
-  }
-  message.textContent = page.error?.message ?? (hasFilter ? "No matching records." : "The store has no records yet.");
-  message.hidden = !page.error && rows.rows.length > 0;
-  byId("records").hidden = rows.rows.length === 0;
-  byId("more").hidden = !page.next;
-  byId("more").disabled = false;
+/** Shows the records that match `filter`. It searches again even if the page's URL already has this filter. */
+function runSearch(filter) {
+  const listed = records.filter;
+  navigate({ ...NO_FILTER, ...filter });
+  if (records.filter === listed) search({ ...listed });
 }
 
 /** Scrolls to the search form and runs it with the given field values. */
 export function showRecords(filter) {
-  const form = byId("search");
-  form.reset();
-  for (const [name, value] of Object.entries(filter)) form.elements[name].value = value;
+  runSearch(filter);
   byId("records-title").focus({ preventScroll: true });
   byId("records-title").scrollIntoView();
-  search();
 }
 
-/** Attaches the search form's event handlers. Returns the function to call after a record has changed. */
-export function initSearch(refreshAttention) {
-  onChanged = () => {
-    search();
-    refreshAttention();
-  };
+export const refreshLists = () => [records, audit].forEach((listing) => listing.refreshIfDue());
+
+/** Attaches the search form's event handlers, and runs the search that the page's URL holds. */
+export function initSearch() {
   byId("search").onsubmit = (event) => {
     event.preventDefault();
-    search();
+    runSearch(formValues(byId("search")));
   };
   byId("lookup").onsubmit = (event) => {
     event.preventDefault();
-    openRecord(formValues(byId("lookup")).operation.trim(), onChanged);
+    const { operation } = formValues(byId("lookup"));
+    navigate({ id: operation.match(UUID)?.[0].toLowerCase() ?? operation });
   };
-  byId("more").onclick = loadPage;
-  byId("bulk").onclick = () => openBulkDialog(formValues(byId("search")), onChanged);
-  return onChanged;
+  // Use the search that is listed. The form may have been edited since.
+  byId("bulk").onclick = () => openBulkDialog(records.filter);
+  document.addEventListener("recordschange", () => [records, audit].forEach((listing) => listing.load()));
+  follow(Object.keys(NO_FILTER), search);
 }

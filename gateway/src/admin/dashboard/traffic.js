@@ -22,11 +22,14 @@ const charts = [
   new Chart("chart-requests", {
     format: formatRate,
     minTop: 1,
+    isStacked: true,
     emptyText: "No data yet",
     series: [
       { name: "Executed", color: "blue", value: perSecond(({ requests }) => requests.executed) },
-      { name: "Repeats", color: "green", value: perSecond(({ requests }) => requests.repeats) },
-      { name: "Errors", color: "red", value: perSecond(({ requests: r }) => r.key_reused + r.unknown + r.errors) },
+      { name: "Replayed", color: "green", value: perSecond(({ requests }) => requests.replayed) },
+      { name: "In progress", color: "amber", value: perSecond(({ requests }) => requests.repeats - requests.replayed) },
+      { name: "Key reused", color: "red", value: perSecond(({ requests }) => requests.key_reused) },
+      { name: "Unknown or failed", color: "muted", value: perSecond(({ requests }) => requests.unknown + requests.errors) },
       { name: "Unprotected", color: "purple", value: perSecond(unprotected) },
     ],
   }),
@@ -36,7 +39,7 @@ const charts = [
     emptyText: "No protected requests in this range",
     series: [
       { name: "Repeats", color: "green", value: share("repeats") },
-      { name: "Key reuse", color: "red", value: share("key_reused") },
+      { name: "Key reused", color: "red", value: share("key_reused") },
       { name: "In progress", color: "amber", value: share("in_progress") },
     ],
   }),
@@ -70,16 +73,19 @@ export function renderTraffic(metrics) {
 }
 
 function tiles(total) {
-  const { keyed, repeats, key_reused: keyReused, in_progress: inProgress, wait_count: waits } = total.requests;
+  const { keyed, executed, replayed, repeats, key_reused: keyReused, in_progress: inProgress, wait_count: waits } = total.requests;
+  const percentage = (name) => `${formatPercent(share(name)(total) ?? 0)} of requests`;
   const tile = (label, value, note, help) =>
     element("div", [element("dt", label), element("dd", value), element("dd", note, { class: "note" })], { title: help });
   return [
     tile("Keyed requests", formatNumber(keyed), `${formatRate(ratio(keyed, total.seconds))} on average`,
       "Requests with an idempotency key on protected routes."),
+    tile("Executed", formatNumber(executed), percentage("executed"), "Requests that your API executed, with a known outcome or a 202 to poll."),
+    tile("Replayed", formatNumber(replayed), percentage("replayed"), "Requests that got the recorded response of an earlier request."),
+    tile("Key reused", formatNumber(keyReused), percentage("key_reused"),
+      "Requests that were rejected because their key was already used for a different request."),
     tile("Repeat rate", formatPercent(share("repeats")(total)), formatCount(repeats, "repeat"),
       "Requests that got a recorded response or found their operation still running."),
-    tile("Key reuse", formatPercent(share("key_reused")(total)), formatCount(keyReused, "request"),
-      "Requests that were rejected because their key was already used for a different request."),
     tile("In progress", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
       "Requests that were told to retry, or got a 202 to poll, because their operation was still running."),
     tile("Mean wait", formatSeconds(meanSeconds("wait")(total)), formatCount(waits, "duplicate"),

@@ -5,5 +5,6 @@ mod check;
 pub(super) mod copy;
 mod dashboard;
 mod demo;
+mod operator;
 mod recorded_errors;
 mod tokens;

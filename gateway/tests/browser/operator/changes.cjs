@@ -1,0 +1,128 @@
+// A change applies only to what the operator saw, and its result is reported as it happened.
+
+const assert = require("node:assert/strict");
+const { admin, delayAnswer, field, open, order, search, storedKeys, waitForText } = require("./steps.cjs");
+
+const isChange = (request) => request.method() !== "GET" && !request.postDataJSON().dry_run;
+
+async function apply(page) {
+  const [response] = await Promise.all([
+    page.waitForResponse((response) => isChange(response.request())),
+    page.locator("#change-apply").click(),
+  ]);
+  return response.status();
+}
+
+async function purgeAfterRetry(page) {
+  await order("acc-1", "order-1", 429);
+  const [{ id }] = (await admin("records?state=failed")).records;
+  await open(page, `?id=${id}`);
+  await page.locator("#purge").click();
+  assert.equal((await order("acc-1", "order-1")).status, 201);
+
+  assert.equal(await apply(page), 409);
+  await waitForText(page, "#change-result", "has changed since it was read. Nothing was changed.");
+  await page.locator("#change-cancel").click();
+  await waitForText(page, "#record .details", "completed");
+  assert.ok((await order("acc-1", "order-1")).isReplay);
+}
+
+async function correctionAfterCorrection(page) {
+  const { id } = await order("acc-1", "order-1", 502);
+  await admin(`records/${id}/resolve`, { as: "completed", response: { status: 201 } });
+  await open(page, `?id=${id}`);
+  await page.locator("#correct").click();
+  await admin(`records/${id}/resolve`, { as: "completed", response: { status: 402 } });
+
+  await page.getByLabel("Resolve as failed").check();
+  assert.equal(await apply(page), 409);
+  await waitForText(page, "#change-result", "Nothing was changed.");
+  assert.equal((await order("acc-1", "order-1")).status, 402);
+}
+
+async function bulkChangeOfListedSearch(page) {
+  for (const key of ["order-1", "order-2"]) await order("acc-1", key);
+  await open(page);
+  await search(page, { scope: "acc-1", key: "order-1" }, 1);
+  await field(page, "key").fill("");
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await page.getByLabel("Reason", { exact: true }).press("Enter");
+  await waitForText(page, "#change-result", /1 of 1 record|2 of 2 records/);
+  assert.deepEqual(await storedKeys(), ["order-2"]);
+}
+
+async function bulkChangeOfCountedRecords(page) {
+  await order("acc-1", "completed");
+  await order("acc-1", "unknown", 502);
+  await order("acc-1", "retried", 429);
+  await open(page);
+  await search(page, { scope: "acc-1" }, 3);
+  const count = await delayAnswer(page, (request) => request.method() === "POST");
+  await page.locator("#bulk").click();
+  assert.ok(await page.locator("#change-apply").isDisabled(), "nothing can be confirmed before the count is shown");
+  await count.handled;
+  await count.release();
+  await waitForText(page, "#change-description", "A purge affects 3 records, including 1 unknown.");
+  await page.getByLabel("Resolve as failed").check();
+  await waitForText(page, "#change-apply", "Resolve 1 record");
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await waitForText(page, "#change-apply", "Purge 3 records");
+
+  await order("acc-1", "retried");
+  await order("acc-1", "new");
+  await apply(page);
+  await waitForText(page, "#change-result", "Purged 2 of 3 records. The others are in use, or have changed");
+  assert.deepEqual(await storedKeys(), ["new", "retried"]);
+}
+
+async function doubleClick(page) {
+  for (const key of ["order-1", "order-2"]) await order("acc-1", key);
+  await open(page);
+  await search(page, { scope: "acc-1" }, 2);
+  const changes = [];
+  page.on("request", (request) => isChange(request) && changes.push(request));
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await page.locator("#change-apply").click();
+  await waitForText(page, "#change-result", "2 of 2 records");
+  // The second click comes after the answer, as it does on a fast connection.
+  await page.locator("#change-apply").click({ force: true });
+  await page.evaluate(() => fetch("/healthz"));
+  assert.equal(changes.length, 1);
+  assert.equal(await page.locator("#change-result").innerText(), "Purged 2 of 2 records.");
+}
+
+async function lateResult(page) {
+  for (const [scope, key] of [["acc-1", "a"], ["acc-1", "b"], ["acc-2", "c"]]) await order(scope, key);
+  await open(page);
+  await search(page, { scope: "acc-1" }, 2);
+  const purge = await delayAnswer(page, isChange);
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await page.locator("#change-apply").click();
+  await purge.handled;
+  await page.keyboard.press("Escape");
+  await search(page, { scope: "acc-2" }, 1);
+  await page.locator("#bulk").click();
+  await waitForText(page, "#change", "acc-2");
+
+  await purge.release();
+  await page.getByText("2 of 2 records").waitFor();
+  assert.equal(await page.locator("#change-result").innerText(), "");
+  await waitForText(page, "#notices li", /Purged 2 of 2 records.*acc-1/s);
+}
+
+async function lostResult(page) {
+  const { id } = await order("acc-1", "order-1");
+  await open(page, `?id=${id}`);
+  await page.route(`**/records/${id}`, (route) => route.fetch().then(() => route.abort()));
+  await page.locator("#purge").click();
+  await page.locator("#change-apply").click();
+  await waitForText(page, "#change-result", "The change may have been applied");
+  await waitForText(page, "#record-body", "Purged while completed");
+}
+
+module.exports = {
+  purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, doubleClick, lateResult, lostResult,
+};

@@ -1,0 +1,125 @@
+// The page shows what its URL names, from the latest answer, and marks what may be outdated.
+
+const assert = require("node:assert/strict");
+const { delayAnswer, field, open, order, readToken, rows, search, token, waitForText } = require("./steps.cjs");
+
+async function lateRecord(page) {
+  const first = await order("acc-1", "order-a");
+  const second = await order("acc-1", "order-b");
+  await open(page);
+  const answer = await delayAnswer(page, (request) => request.url().includes(`/records/${first.id}`));
+  await rows(page, "order-a").getByRole("button").click();
+  await answer.handled;
+  await page.keyboard.press("Escape");
+  await rows(page, "order-b").getByRole("button").click();
+  await waitForText(page, "#record .details", "order-b");
+
+  await answer.release();
+  assert.match(await page.locator("#record .details").innerText(), /order-b/);
+  assert.equal(await page.locator("#record-title").innerText(), `Record ${second.id}`);
+  await page.locator("#purge").click();
+  await waitForText(page, "#change .details", new RegExp(`acc-1.*order-b.*${second.id}`));
+}
+
+async function listFollowsStore(page) {
+  await open(page);
+  await waitForText(page, "#records-message", "The store has no records");
+  await order("acc-1", "order-1");
+  await rows(page, "order-1").waitFor();
+
+  // A list of several pages stays still, and says how old it is.
+  for (let number = 2; number <= 21; number++) await order("acc-1", `order-${number}`);
+  await page.getByRole("button", { name: "Load more" }).click();
+  await rows(page).nth(20).waitFor();
+  await waitForText(page, "#records-age", /^Read [1-9]\d* s ago/);
+}
+
+/** The Rust test waits for the lines that this prints. */
+async function outage(page) {
+  await order("acc-1", "order-1");
+  await open(page);
+  await rows(page, "order-1").waitFor();
+  const notice = page.getByRole("region", { name: "Records", exact: true }).getByText("this list may be out of date");
+  const opacity = () => page.locator("#records").evaluate((table) => Number(getComputedStyle(table).opacity));
+
+  console.log("stop the store");
+  await waitForText(page, "#alerts", "The store is unavailable");
+  assert.ok(await notice.isVisible());
+  assert.ok(await opacity() < 1);
+
+  console.log("start the store");
+  await notice.waitFor({ state: "hidden" });
+  assert.equal(await opacity(), 1);
+}
+
+async function urlHoldsView(page) {
+  const { id } = await order("acc 1&x", "order-1");
+  await order("acc-2", "order-2");
+  await open(page);
+  await search(page, { scope: "acc 1&x" }, 1);
+  await rows(page).getByRole("button").click();
+  await waitForText(page, "#record .details", id);
+
+  await page.reload();
+  await waitForText(page, "#record .details", id);
+  assert.equal(await field(page, "scope").inputValue(), "acc 1&x");
+  assert.equal(new URL(page.url()).search, `?scope=acc+1%26x&id=${id}`);
+  await page.locator("#purge").click();
+
+  await page.goBack();
+  await rows(page, "order-1").waitFor();
+  assert.equal(await page.locator("dialog[open]").count(), 0);
+  assert.equal(await rows(page).count(), 1);
+  await page.goForward();
+  await waitForText(page, "#record .details", id);
+  await page.goBack();
+  await page.goBack();
+  await rows(page, "order-2").waitFor();
+  assert.equal(await field(page, "scope").inputValue(), "");
+}
+
+async function threeOutcomes(page) {
+  const responses = [await order("acc-1", "k"), await order("acc-1", "k"), await order("acc-1", "k", 201, '{"other":1}')];
+  assert.deepEqual(responses.map(({ status }) => status), [201, 201, 409]);
+  await open(page);
+  for (const name of ["Executed", "Replayed", "Key reused"]) {
+    await waitForText(page, "#totals > div", new RegExp(`^${name}133.3% of requests$`));
+    await waitForText(page, "#chart-requests .legend", name);
+  }
+  // The three values are equal, so lines would cover each other.
+  await page.waitForFunction(() => {
+    const canvas = document.querySelector("#chart-requests canvas");
+    const pixels = new Uint32Array(canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height).data.buffer);
+    return ["blue", "green", "red"].every((color) => {
+      const [, red, green, blue] = getComputedStyle(canvas).getPropertyValue(`--${color}`).match(/#(..)(..)(..)/);
+      return pixels.includes(Number.parseInt(`ff${blue}${green}${red}`, 16));
+    });
+  });
+}
+
+async function auditLogAndSignOut(page) {
+  const { id } = await order("acc-1", "order-1");
+  await open(page, `?id=${id}`, readToken);
+  await waitForText(page, "#record .read-only-notice", "read-only");
+  await page.keyboard.press("Escape");
+  await page.getByRole("button", { name: "Sign out" }).click();
+  await page.getByRole("textbox", { name: "Token" }).waitFor();
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+  assert.equal(await rows(page).count(), 0);
+
+  // The link differs from the page's URL only in its fragment.
+  await open(page);
+  await waitForText(page, "#status-role", "read-write");
+  await rows(page, "order-1").getByRole("button").click();
+  await page.locator("#purge").click();
+  await page.getByLabel("Reason", { exact: true }).fill("<b>account closed</b>");
+  await page.locator("#change-apply").click();
+  await waitForText(page, "#record-body", /Purged while completed.*<b>account closed<\/b>/);
+  await page.keyboard.press("Escape");
+  await waitForText(page, "#audit tbody tr", /Purged while completed.*acc-1order-1<b>account closed<\/b>/);
+  assert.ok(!page.url().includes(token));
+  await search(page, { scope: "acc-2" }, 0);
+  await waitForText(page, "#audit-message", "No matching entries.");
+}
+
+module.exports = { lateRecord, listFollowsStore, outage, urlHoldsView, threeOutcomes, auditLogAndSignOut };

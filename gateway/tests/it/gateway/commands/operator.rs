@@ -1,0 +1,69 @@
+//! An operator's work in the dashboard, with a slow connection, retrying clients and a colleague on another page.
+//!
+//! Each test runs one scenario of `tests/browser/operator` in Chromium, against its own gateway.
+
+use oncekey_testkit::{CountingUpstream, FaultProxy, PostgresServer, Process, TEST_TIMEOUT, node};
+
+use crate::gateway::harness::Gateway;
+use crate::server::start_postgres;
+
+const TOKENS: [(&str, &str); 2] = [("TOKEN", "read-write-token"), ("READ_TOKEN", "read-only-token")];
+const SETTINGS: &str = "[admin]\ntoken = 'env:TOKEN'\nread_token = 'env:READ_TOKEN'\n";
+
+fn start_browser(gateway: &Gateway, scenario: &str) -> Process {
+    let mut browser = node().expect("Node.js is installed");
+    browser.args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/operator/main.cjs"), scenario]);
+    browser.args([gateway.admin, gateway.address].map(|address| format!("http://{address}")));
+    Process::start(browser.args(TOKENS.map(|(_, token)| token))).expect("start Node.js")
+}
+
+async fn assert_succeeds(mut browser: Process) {
+    let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
+    assert!(status.success(), "{}", browser.stderr().wait_for_eof().await.join("\n"));
+}
+
+macro_rules! scenarios {
+    ($($test:ident: $scenario:literal,)*) => {$(
+        #[tokio::test]
+        #[ignore = "needs Chromium"]
+        async fn $test() {
+            let upstream = CountingUpstream::start().await;
+            let gateway = Gateway::start_with_env(&TOKENS, &upstream.url(), SETTINGS).await;
+            assert_succeeds(start_browser(&gateway, $scenario)).await;
+        }
+    )*};
+}
+
+scenarios! {
+    chromium_purge_spares_a_record_that_was_retried: "purgeAfterRetry",
+    chromium_correction_spares_another_correction: "correctionAfterCorrection",
+    chromium_bulk_change_uses_the_listed_search: "bulkChangeOfListedSearch",
+    chromium_bulk_change_affects_only_the_counted_records: "bulkChangeOfCountedRecords",
+    chromium_double_click_makes_one_change: "doubleClick",
+    chromium_late_result_stays_out_of_another_dialog: "lateResult",
+    chromium_lost_result_is_reported_as_uncertain: "lostResult",
+    chromium_late_record_stays_out_of_another_dialog: "lateRecord",
+    chromium_list_follows_the_store_or_shows_its_age: "listFollowsStore",
+    chromium_url_holds_the_search_and_the_record: "urlHoldsView",
+    chromium_shows_an_execution_a_replay_and_a_reused_key: "threeOutcomes",
+    chromium_signs_out_and_shows_the_audit_log: "auditLogAndSignOut",
+    chromium_pasted_text_finds_its_record: "pastedText",
+    chromium_response_is_replayed_as_entered_or_refused: "responseForm",
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_list_shows_an_outage() {
+    let (upstream, server) = (CountingUpstream::start().await, start_postgres("").await);
+    let proxy = FaultProxy::start(server.address()).await;
+    let store = PostgresServer::url_at(proxy.address(), "postgres");
+    let gateway = Gateway::on_store_with_env(&TOKENS, &store, &upstream.url(), SETTINGS).await;
+    let browser = start_browser(&gateway, "outage");
+    // If the script ends without printing a line, its own error says more than the missing line would.
+    if browser.stdout().wait_for("stop the store").await.is_ok() {
+        proxy.hold();
+        _ = browser.stdout().wait_for("start the store").await;
+        proxy.release();
+    }
+    assert_succeeds(browser).await;
+}
