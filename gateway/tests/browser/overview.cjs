@@ -64,7 +64,7 @@ async function showsFigures(page) {
 
   const tile = (label) => visibleText(page.locator("#totals > div", { hasText: label }));
   assert.equal(await tile("Repeat rate"), "Repeat rate 18.2% 2 repeats");
-  assert.equal(await tile("Key reused"), "Key reused 1 9.1% of requests");
+  assert.equal(await tile("Key reused"), "Key reused 1 9.1% of all");
   assert.equal(await tile("Unprotected"), "Unprotected 2 keyed requests");
   const route = (name) => visibleText(page.locator("#routes tbody tr", { hasText: name }));
   assert.match(await route("/orders"), /^\/orders at most once 10 20% 10% 0% – [\d.]+ m?s 4 0 0$/);

@@ -19,7 +19,7 @@ async function openResolveDialog(context) {
   await screenshot(page, "banner");
   await banner.getByRole("button", { name: "Show records" }).click();
   await row(page, "paid").waitFor({ state: "detached" });
-  assert.match(await row(page, "charged").innerText(), /^recorded 5xx\s.*\s500 until \d/s);
+  assert.match(await row(page, "charged").innerText(), /^recorded 5xx\s.*\s500 until \w+ \d/s);
   await screenshot(page, "list");
   await row(page, "charged").getByRole("button").click();
   await page.locator("#resolve").click();

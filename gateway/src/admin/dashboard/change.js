@@ -26,6 +26,7 @@ const EFFECTS = {
     + UNDO_STEPS,
 };
 
+const MORE = " More records match, so repeat the change afterwards.";
 const RESOLVE_TITLES = { unknown: "Resolve unknown outcome", "5xx": "Resolve recorded 5xx" };
 
 export const isRecordedError = ({ state, response_status: status }) => state === "completed" && status >= 500;
@@ -62,17 +63,17 @@ export function openBulkDialog(search) {
     if (filter.status) throw new Error("A recorded 5xx cannot be changed in bulk. Open each record instead.");
     const { matched, unknown, skipped, versions, has_more: hasMore } = await send("POST", "purge", { filter, dry_run: true });
     const running = skipped ? ` It skips ${formatCount(skipped, "running operation")}.` : "";
-    const more = hasMore ? " More records match, so repeat the change afterwards." : "";
     const count = (as) => (as === "purge" ? matched : unknown);
     return {
-      description: `A purge affects ${formatCount(matched, "record")}, including ${formatNumber(unknown)} unknown.${running} `
-        + `Resolving affects only the unknown ones.${more}`,
+      description: `A purge affects ${formatCount(matched, "record")}, including ${formatNumber(unknown)} with an unknown outcome.${running} `
+        + `Resolving affects only the unknown ones.${hasMore ? MORE : ""}`,
       actions: ["completed", "failed", "purge"],
       count,
       async apply(as, body) {
-        const { changed } = await send("POST", as === "purge" ? "purge" : "resolve", { ...body, filter, versions });
-        const rest = changed < count(as) ? " The others are in use, or have changed since they were counted." : "";
-        return `${as === "purge" ? "Purged" : "Resolved"} ${formatNumber(changed)} of ${formatCount(count(as), "record")}.${rest}${more}`;
+        const { changed, has_more: isUnfinished } = await send("POST", as === "purge" ? "purge" : "resolve", { ...body, filter, versions });
+        const others = changed < count(as) ? " The others are in use, or have changed since they were counted." : "";
+        return `${as === "purge" ? "Purged" : "Resolved"} ${formatNumber(changed)} of ${formatCount(count(as), "record")}.`
+          + (hasMore || isUnfinished ? MORE : others);
       },
     };
   });

@@ -107,7 +107,9 @@ export class Chart {
         stroke: themeColor(color),
         fill: isStacked || index === 0 ? () => themeColor(color)() + (isStacked ? "" : "1a") : undefined,
         width: isStacked ? 1 : 1.75,
-        points: { show: false, size: 5, fill: themeColor(color), filter: isolatedPoints },
+        // Later lines have gaps and smaller points, so that they do not hide an earlier line with the same values.
+        dash: isStacked || index === 0 ? [] : [8 / index, 3],
+        points: { show: false, size: Math.max(4, 9 - 3 * index), fill: themeColor(color), filter: isolatedPoints },
       }))],
       hooks: { setCursor: [() => this.#renderTooltip()] },
     };

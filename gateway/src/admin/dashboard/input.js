@@ -8,7 +8,7 @@ export const UUID = /[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/i;
  */
 export function cleanPasted(text) {
   const cleaned = text
-    .replace(/^[\s\p{Cf}]*(?:[\w-]+: +)?|[\s\p{Cf}]+$/gu, "")
+    .replace(/^[\s\p{Cf}]*(?:(?:idempotency-key|x-[\w-]+): *)?|[\s\p{Cf}]+$/giu, "")
     .replace(/^["'`“](.+)["'`”],?$/, (_, quoted) => quoted.replace(/\\(["\\])/g, "$1"))
     .replace(/\\u\{([0-9a-f]{1,5})\}/g, (_, hex) => String.fromCodePoint(Number.parseInt(hex, 16)));
   // A route that requires UUIDs stores its keys in lowercase.

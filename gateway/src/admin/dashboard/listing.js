@@ -4,7 +4,10 @@ import { getFromStore } from "/dashboard/api.js";
 import { byId, readNotice, update } from "/dashboard/dom.js";
 
 const PAGE_SIZE = 20;
-/** A query is repeated only after this many times its duration, so that a scan does not keep a large store busy. */
+/**
+ * A query is repeated only after this many times its duration, so that a scan does not keep a large store busy. A failed
+ * query without a filter is exempt, because it was waiting for the store and not scanning it.
+ */
 const REST_FACTOR = 10;
 
 export class Listing {
@@ -44,12 +47,13 @@ export class Listing {
     // An invalid filter would fail again. A list of several pages stays still, so that its rows do not move away from
     // the pointer.
     const isRepeated = page.error ? page.error.status !== 400 : !cursor && !page.next;
-    if (isRepeated) this.#refreshAt = Date.now() + REST_FACTOR * (Date.now() - started);
+    const hasFilter = Object.values(filter).some(Boolean);
+    if (isRepeated) this.#refreshAt = Date.now() + (page.error && !hasFilter ? 0 : REST_FACTOR * (Date.now() - started));
     if (page.error) return this.#render(page.error.message, "error");
     this.#items = [...(cursor ? this.#items : []), ...page[id]];
     this.#next = page.next;
     if (!cursor) update(byId(`${id}-age`), readNotice(started, () => this.load()));
-    this.#render(this.#items.length > 0 ? "" : emptyText(Object.values(filter).some(Boolean)));
+    this.#render(this.#items.length > 0 ? "" : emptyText(hasFilter));
     return this.#items.length === 0;
   }
 

@@ -1,7 +1,7 @@
 // The entry point. Polls the admin API while the tab is visible.
 
 import { get } from "/dashboard/api.js";
-import { renderAttention, renderStatus } from "/dashboard/attention.js";
+import { isDown, renderAttention, renderStatus } from "/dashboard/attention.js";
 import { byId, refreshRelativeTimes } from "/dashboard/dom.js";
 import { formatDuration, formatTime } from "/dashboard/format.js";
 import { initRecord } from "/dashboard/record.js";
@@ -29,7 +29,10 @@ async function refreshGateway() {
     (error) => ({ error }),
   );
   if (refresh !== latestRefresh) return;
+  // Read the records again after an outage, or the lists would keep showing its errors.
+  const hasRecovered = gateway && isDown(gateway) && !isDown(result);
   gateway = result;
+  if (hasRecovered) document.dispatchEvent(new Event("recordschange"));
   document.body.classList.toggle("stale", Boolean(gateway.error));
   if (gateway.status) selectLayout(gateway.status.has_proxy);
   renderStatus(gateway.status ?? null, gateway.metrics);

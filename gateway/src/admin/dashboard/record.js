@@ -25,7 +25,7 @@ const CAUSES = [
 export const stateBadge = (record) =>
   (isRecordedError(record) ? badge("recorded 5xx", "error") : badge(record.state, STATE_COLORS[record.state]));
 
-export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString(undefined, { hourCycle: "h23" });
+export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
 
 /** Counts loads, so that a late answer never replaces a newer one or another record's. */
 let latestLoad = 0;
@@ -86,7 +86,7 @@ function errorNotice(record) {
 
 function detailList(record) {
   return details([
-    ["State", stateBadge(record)],
+    ["State", [stateBadge(record), record.response_status && ` with status ${record.response_status}`]],
     ["Request", exact(`${record.method} ${record.path}`.trim())],
     ["Route", exact(record.route)],
     ["Operation ID", exact(record.id)],

@@ -74,11 +74,11 @@ export function renderTraffic(metrics) {
 
 function tiles(total) {
   const { keyed, executed, replayed, repeats, key_reused: keyReused, in_progress: inProgress, wait_count: waits } = total.requests;
-  const percentage = (name) => `${formatPercent(share(name)(total) ?? 0)} of requests`;
+  const percentage = (name) => `${formatPercent(share(name)(total) ?? 0)} of all`;
   const tile = (label, value, note, help) =>
     element("div", [element("dt", label), element("dd", value), element("dd", note, { class: "note" })], { title: help });
   return [
-    tile("Keyed requests", formatNumber(keyed), `${formatRate(ratio(keyed, total.seconds))} on average`,
+    tile("Keyed requests", formatNumber(keyed), formatRate(ratio(keyed, total.seconds)),
       "Requests with an idempotency key on protected routes."),
     tile("Executed", formatNumber(executed), percentage("executed"), "Requests that your API executed, with a known outcome or a 202 to poll."),
     tile("Replayed", formatNumber(replayed), percentage("replayed"), "Requests that got the recorded response of an earlier request."),

@@ -63,7 +63,7 @@ async function bulkChangeOfCountedRecords(page) {
   assert.ok(await page.locator("#change-apply").isDisabled(), "nothing can be confirmed before the count is shown");
   await count.handled;
   await count.release();
-  await waitForText(page, "#change-description", "A purge affects 3 records, including 1 unknown.");
+  await waitForText(page, "#change-description", "A purge affects 3 records, including 1 with an unknown outcome.");
   await page.getByLabel("Resolve as failed").check();
   await waitForText(page, "#change-apply", "Resolve 1 record");
   await page.getByRole("radio", { name: "Purge" }).check();

@@ -11,6 +11,7 @@ async function main() {
   const browser = await launch();
   try {
     const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
+    page.setDefaultTimeout(60_000);
     const errors = [];
     page.on("pageerror", (error) => errors.push(error.message));
     await scenarios[process.argv[2]](page);

@@ -43,13 +43,19 @@ async function outage(page) {
   const opacity = () => page.locator("#records").evaluate((table) => Number(getComputedStyle(table).opacity));
 
   console.log("stop the store");
-  await waitForText(page, "#alerts", "The store is unavailable");
+  await waitForText(page, "#status-store", "failing");
   assert.ok(await notice.isVisible());
   assert.ok(await opacity() < 1);
+  // The page does not repeat this failed search, so only the store's recovery can make it load the list again.
+  await page.route("**/api/v1/records?limit=20", (route) => route.fulfill({ status: 400 }));
+  await page.getByRole("button", { name: "Search", exact: true }).click();
+  await waitForText(page, "#records-message", "HTTP 400");
+  await page.unrouteAll();
 
   console.log("start the store");
   await notice.waitFor({ state: "hidden" });
   assert.equal(await opacity(), 1);
+  await page.locator("#records-message").waitFor({ state: "hidden" });
 }
 
 async function urlHoldsView(page) {
@@ -83,7 +89,7 @@ async function threeOutcomes(page) {
   assert.deepEqual(responses.map(({ status }) => status), [201, 201, 409]);
   await open(page);
   for (const name of ["Executed", "Replayed", "Key reused"]) {
-    await waitForText(page, "#totals > div", new RegExp(`^${name}133.3% of requests$`));
+    await waitForText(page, "#totals > div", new RegExp(`^${name}133.3% of all$`));
     await waitForText(page, "#chart-requests .legend", name);
   }
   // The three values are equal, so lines would cover each other.

@@ -2,7 +2,7 @@
 //!
 //! Each test runs one scenario of `tests/browser/operator` in Chromium, against its own gateway.
 
-use oncekey_testkit::{CountingUpstream, FaultProxy, PostgresServer, Process, TEST_TIMEOUT, node};
+use oncekey_testkit::{CloseMode, CountingUpstream, FaultProxy, PostgresServer, Process, TEST_TIMEOUT, node};
 
 use crate::gateway::harness::Gateway;
 use crate::server::start_postgres;
@@ -61,9 +61,10 @@ async fn chromium_list_shows_an_outage() {
     let browser = start_browser(&gateway, "outage");
     // If the script ends without printing a line, its own error says more than the missing line would.
     if browser.stdout().wait_for("stop the store").await.is_ok() {
-        proxy.hold();
+        proxy.admit_only(0);
+        proxy.cut(CloseMode::Rst);
         _ = browser.stdout().wait_for("start the store").await;
-        proxy.release();
+        proxy.admit_only(u32::MAX);
     }
     assert_succeeds(browser).await;
 }
