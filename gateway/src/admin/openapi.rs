@@ -15,8 +15,7 @@ use crate::admin::{bulk, health, maintenance, records, status};
     info(
         title = "oncekey admin API",
         version = "1",
-        description = "Inspect and manage idempotency records. If no token is configured, only local programs \
-                       have access, and changes require `Content-Type: application/json`.",
+        description = "Inspect and manage idempotency records. Every call under `/api` needs a bearer token.",
     ),
     paths(
         health::live, health::ready, health::metrics,

@@ -21,7 +21,7 @@ from oncekey._drivers.sqlalchemy_session import OrmSession
 # autocommit, psycopg2 would otherwise send a SET for each, and wait for a server that may never answer.
 _PSYCOPG2_AUTOCOMMIT = {"isolation_level": None, "readonly": None, "deferrable": None, "autocommit": True}
 
-# The engines whose pools `_ping_when_needed` has changed, each as its dialect. Unlike the pool, that outlives `dispose`.
+# The dialects of the engines whose pools `_ping_when_needed` has changed. Unlike a pool, a dialect outlives `dispose`.
 _pinged: WeakSet[Dialect] = WeakSet()
 
 

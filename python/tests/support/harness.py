@@ -255,7 +255,8 @@ class Route:
     def send(self, key: str, steps: str, extra_head: str = "", missing: int = 0) -> socket.socket:
         """Sends a request, without its last `missing` bytes and without reading its response."""
         body = json.dumps({"tag": key, "steps": steps})
-        head = f"POST {self.path} HTTP/1.1\r\nHost: a\r\nX-Account: alice\r\nIdempotency-Key: {key}\r\n{extra_head}"
+        head = f"POST {self.path} HTTP/1.1\r\nHost: localhost\r\nX-Account: alice\r\nIdempotency-Key: {key}\r\n"
+        head += extra_head
         client = socket.create_connection(self.server.address)
         request = f"{head}Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
         client.sendall(request[: len(request) - missing])

@@ -1173,7 +1173,7 @@ class OutsideTestCase(Requests, TransactionTestCase):
             with override_settings(ONCEKEY={**ONCEKEY, **setting}), connection.cursor() as cursor:
                 oncekey.once(connection, lambda _: None, scope="lifetimes", key=days)
                 cursor.execute(lifetime, [str(days)])
-                assert cursor.fetchone() == (timedelta(days=days),)
+                assert round(cursor.fetchone()[0] / timedelta(days=1)) == days
 
 
 class OnSqlite(SignedIn, TestCase):

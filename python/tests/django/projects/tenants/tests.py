@@ -75,7 +75,7 @@ class Tenants(TestCase):
             with schema_context(tenant):
                 assert oncekey.once(connection, lambda db: db.schema_name, scope="billing", key=1) == tenant
 
-    def test_scope_without_the_tenant_leaks_a_response_and_gets_a_warning(self) -> None:
+    def test_scope_without_the_tenant_gets_a_conflict_and_a_warning(self) -> None:
         with override_settings(ONCEKEY={**settings.ONCEKEY, "SCOPE": lambda request: request.user.pk}):
             assert [message.id for message in run_checks()] == ["oncekey.W002"]
-            assert [post(tenant, "/api/leak").json()["tenant"] for tenant in TENANTS] == ["acme", "acme"]
+            assert [post(tenant, "/api/shared").status_code for tenant in TENANTS] == [201, 409]
