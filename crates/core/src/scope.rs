@@ -157,8 +157,7 @@ impl Scope {
 
     /// Returns the hex SHA-256 of a credential, for use as a scope value without storing the credential.
     pub fn digest(credential: &[u8]) -> String {
-        let nibbles = Sha256::digest(credential).into_iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-        nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
+        hex::encode(Sha256::digest(credential))
     }
 
     /// Returns a scope of the same owner that has separate keys for each `endpoint`. The endpoint is

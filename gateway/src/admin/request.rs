@@ -112,7 +112,7 @@ impl Params {
 /// instead of a store failure. `path` prevents use with a different list.
 pub(crate) fn encode_cursor(path: &str, Cursor(text): &Cursor) -> String {
     let checksum = Sha256::digest(format!("{path} {text}"));
-    format!("{:02x}{:02x}{:02x}{:02x}-{text}", checksum[0], checksum[1], checksum[2], checksum[3])
+    format!("{}-{text}", hex::encode(&checksum[..4]))
 }
 
 /// Selects the records that match all given members.

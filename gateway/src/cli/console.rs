@@ -3,6 +3,7 @@
 use std::io::{BufRead, ErrorKind, Write};
 
 use serde::Serialize;
+use unicode_width::UnicodeWidthStr as _;
 
 use crate::error::Error;
 
@@ -102,17 +103,21 @@ fn needs_escape(character: char) -> bool {
 
 /// Formats rows as aligned columns. The last column is not padded.
 pub(crate) fn table<const N: usize>(rows: &[[String; N]]) -> String {
-    let mut widths = [0; N];
-    for row in rows {
-        for (width, cell) in widths.iter_mut().zip(row) {
-            *width = (*width).max(cell.chars().count());
-        }
-    }
+    let widths: [_; N] = std::array::from_fn(|column| rows.iter().map(|row| row[column].width()).max().unwrap_or(0));
     let mut text = String::new();
     for row in rows {
-        let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
+        let cells = row.iter().zip(widths).map(|(cell, width)| cell.clone() + &" ".repeat(width - cell.width()));
         text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
         text.push('\n');
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn table_aligns_wide_and_combining_characters() {
+        let rows = ["注文", "e\u{301}", "order"].map(|scope| [scope.to_owned(), "201".to_owned()]);
+        assert_eq!(super::table(&rows), "注文   201\ne\u{301}      201\norder  201\n");
+    }
 }

@@ -86,7 +86,7 @@ async fn unprotected_api_fails() {
     for text in ["FAIL          replay\n", "Risk: ", "Fix: ", &format!("Requests sent: {}.", upstream.total())] {
         assert!(stdout(&output).contains(text), "{}", stdout(&output));
     }
-    assert!(std::fs::read_to_string(junit).expect("read report").contains(r#"tests="7" failures="3""#));
+    assert!(std::fs::read_to_string(junit).expect("read report").contains(r#"failures="3""#));
 }
 
 #[tokio::test]

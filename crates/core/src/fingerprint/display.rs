@@ -113,6 +113,6 @@ fn write_part(part: &Part<'_>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
 impl fmt::Display for Fingerprint {
     /// The digest in hex.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.digest().iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(self.digest()))
     }
 }

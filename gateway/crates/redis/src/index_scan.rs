@@ -3,7 +3,6 @@
 //! An index has one sorted set per bucket (see `keys.rs`), scored by time.
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 
 use oncekey_store::{Cursor, Timestamp};
 
@@ -33,22 +32,15 @@ impl Position {
 
     /// Encodes the position as `MICROSECONDS-TIEBREAK`, with the tiebreak in hexadecimal.
     pub(crate) fn cursor(&self) -> Cursor {
-        let mut cursor = format!("{}-", self.at.as_micros());
-        for byte in &self.tiebreak {
-            let _ = write!(cursor, "{byte:02x}"); // Writing to a String cannot fail.
-        }
-        Cursor(cursor)
+        Cursor(format!("{}-{}", self.at.as_micros(), hex::encode(&self.tiebreak)))
     }
 
     fn from_cursor(cursor: &Cursor, tiebreak_len: usize) -> Result<Self, Error> {
         let invalid = || Error::InvalidArgument("invalid cursor for this store");
         let (at, digits) = cursor.0.split_once('-').ok_or_else(invalid)?;
         let at = at.parse().map(Timestamp::from_micros).map_err(|_| invalid())?;
-        if digits.len() != 2 * tiebreak_len || !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(invalid());
-        }
-        let byte = |index: usize| u8::from_str_radix(&digits[2 * index..2 * index + 2], 16).map_err(|_| invalid());
-        Ok(Self { at, tiebreak: (0..tiebreak_len).map(byte).collect::<Result<_, _>>()? })
+        let tiebreak = hex::decode(digits).ok().filter(|bytes| bytes.len() == tiebreak_len).ok_or_else(invalid)?;
+        Ok(Self { at, tiebreak })
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use oncekey_core::Namespace;
 use oncekey_store::Clock;
 use oncekey_store::tls::{TlsOptions, Verification};
-use percent_encoding::percent_decode_str;
+use oncekey_store::url::{self, split_address};
 
 use crate::keys::{BUCKETS, Keys};
 
@@ -325,14 +325,9 @@ fn parse_topology(kind: Scheme, hosts: &str, path: &str) -> Result<(Topology, i6
 }
 
 fn parse_address(text: &str, default_port: u16) -> Result<Address, UrlError> {
-    let (host, port) = match text.rsplit_once(':') {
-        // Colons inside brackets belong to an IPv6 address.
-        Some((host, number)) if !number.contains(']') => {
-            (host, number.parse().or_else(|_| invalid("the port must be a number up to 65535"))?)
-        }
-        _ => (text, default_port),
-    };
-    let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
+    let (host, port) = split_address(text);
+    let port =
+        port.map_or(Ok(default_port), str::parse).or_else(|_| invalid("the port must be a number up to 65535"))?;
     if host.is_empty() {
         return invalid("missing host");
     }
@@ -346,15 +341,8 @@ fn parse_credentials(text: &str) -> Result<Credentials, UrlError> {
     Ok(Credentials { user: non_empty(user)?, password: non_empty(password)? })
 }
 
-/// Decodes `text`, rejecting the malformed escapes that `percent_decode_str` would leave in place.
 fn percent_decode(text: &str) -> Result<String, UrlError> {
-    if text.split('%').skip(1).any(|rest| rest.bytes().take_while(u8::is_ascii_hexdigit).count() < 2) {
-        return invalid("`%` must be followed by two hexadecimal digits");
-    }
-    percent_decode_str(text)
-        .decode_utf8()
-        .map(String::from)
-        .or_else(|_| invalid("percent-encoded value is not valid UTF-8"))
+    url::percent_decode(text).or_else(invalid)
 }
 
 #[cfg(test)]

@@ -91,7 +91,7 @@ impl RecordSnapshot {
         let ended = times.ended.filter(|_| state != Some(State::Unknown)).map(Timestamp::as_micros);
         let facts = format!("{} {} {state:?} {ended:?}", identity.id(), times.started);
         let digest = Sha256::new().chain_update(token.as_bytes()).chain_update(facts).finalize();
-        format!("{:032x}", digest.iter().take(16).fold(0, |number, byte| number << 8 | u128::from(*byte)))
+        hex::encode(&digest[..16])
     }
 
     /// Returns whether a store that is bound to `namespace` may return this record.

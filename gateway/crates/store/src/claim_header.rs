@@ -36,9 +36,7 @@ pub fn encode(id: OperationId, token: Token, recording: &RecordingPolicy) -> Hea
     }
     claim.push(':');
     let proof = Sha256::new().chain_update(token.as_bytes()).chain_update(&claim).finalize();
-    for byte in proof {
-        let _ = write!(claim, "{byte:02x}");
-    }
+    claim.push_str(&hex::encode(proof));
     let mut value = HeaderValue::try_from(claim).expect("the claim is visible ASCII");
     value.set_sensitive(true);
     value

@@ -26,6 +26,8 @@ pub mod stored;
 #[cfg(feature = "tls")]
 pub mod tls;
 pub mod transfer;
+#[doc(hidden)]
+pub mod url;
 
 mod admin;
 mod audit;

@@ -1,9 +1,12 @@
 //! The results of a run, as text, JSON and JUnit XML.
 
-use std::fmt::{self, Write as _};
+use std::fmt;
 
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
+use textwrap::Options;
+use textwrap::WordSplitter::NoHyphenation;
 
 /// Text output is wrapped at this column.
 const LINE_WIDTH: usize = 100;
@@ -157,34 +160,31 @@ impl Report {
 
     /// Renders the report as JUnit XML. An inconclusive check is a skipped test, or an error if the
     /// server was unreachable.
+    #[expect(clippy::missing_panics_doc, reason = "writing to memory cannot fail")]
     pub fn to_junit(&self) -> String {
-        let errors = if self.error.is_some() { self.count(Status::Inconclusive) } else { 0 };
-        let counts = format!(
-            r#"tests="{}" failures="{}" errors="{errors}" skipped="{}""#,
-            self.checks.len(),
-            self.count(Status::Fail),
-            self.count(Status::Inconclusive) + self.count(Status::Skipped) - errors,
-        );
-        let mut xml = format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"oncekey verify\" {counts}>\n  \
-             <testsuite name=\"{}\" {counts}>\n",
-            escape_xml(&self.endpoint)
-        );
+        let mut suite = TestSuite::new(&self.endpoint);
         for finding in &self.checks {
-            let (detail, text) = (escape_xml(&finding.detail), escape_xml(&finding.paragraphs().join("\n")));
-            let content = match (finding.status, &self.error) {
-                (Status::Pass, _) => format!("<system-out>{text}</system-out>"),
-                (Status::Fail, _) => format!(r#"<failure message="{detail}">{text}</failure>"#),
-                (Status::Inconclusive, Some(error)) => format!(r#"<error message="{}"/>"#, escape_xml(error)),
-                (Status::Inconclusive, None) => {
-                    format!(r#"<skipped message="Inconclusive: {detail}">{text}</skipped>"#)
+            let (detail, text) = (finding.detail.clone(), finding.paragraphs().join("\n"));
+            let mut case = TestCase::new(finding.check.name(), TestCaseStatus::skipped());
+            match (finding.status, &self.error) {
+                (Status::Pass, _) => case.set_system_out(text).status = TestCaseStatus::success(),
+                (Status::Fail, _) => {
+                    case.status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+                    case.status.set_message(detail).set_description(text);
                 }
-                (Status::Skipped, _) => format!(r#"<skipped message="{detail}"/>"#),
-            };
-            let name = finding.check.name();
-            let _ = writeln!(xml, r#"    <testcase classname="oncekey.verify" name="{name}">{content}</testcase>"#);
+                (Status::Inconclusive, Some(error)) => {
+                    case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
+                    case.status.set_message(error);
+                }
+                (Status::Inconclusive, None) => {
+                    case.status.set_message(format!("Inconclusive: {detail}")).set_description(text);
+                }
+                (Status::Skipped, _) => _ = case.status.set_message(detail),
+            }
+            case.set_classname("oncekey.verify");
+            suite.add_test_case(case);
         }
-        xml + "  </testsuite>\n</testsuites>\n"
+        quick_junit::Report::new("oncekey verify").add_test_suite(suite).to_string().expect("XML fits in memory")
     }
 }
 
@@ -205,6 +205,8 @@ impl Serialize for Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // Break lines only at spaces, so that a URL or an option stays whole.
+        let wrapping = Options::new(LINE_WIDTH - STATUS_WIDTH).break_words(false).word_splitter(NoHyphenation);
         for finding in &self.checks {
             let status = match finding.status {
                 Status::Pass => "PASS",
@@ -213,7 +215,7 @@ impl fmt::Display for Report {
                 Status::Skipped => "SKIPPED",
             };
             writeln!(f, "{status:STATUS_WIDTH$}{}", finding.check.name())?;
-            for line in finding.paragraphs().iter().flat_map(|paragraph| wrap(paragraph)) {
+            for line in textwrap::wrap(&finding.paragraphs().join("\n"), &wrapping) {
                 writeln!(f, "{:STATUS_WIDTH$}{line}", "")?;
             }
         }
@@ -231,20 +233,4 @@ impl fmt::Display for Report {
         }
         Ok(())
     }
-}
-
-fn wrap(paragraph: &str) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in paragraph.split(' ') {
-        match lines.last_mut() {
-            Some(line) if STATUS_WIDTH + line.len() + word.len() < LINE_WIDTH => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
-}
-
-fn escape_xml(text: &str) -> String {
-    let text = text.replace(|character: char| character.is_control() && character != '\n', " ");
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use oncekey_core::sql::Schema;
 use oncekey_store::tls::{TlsOptions, Verification};
-use percent_encoding::percent_decode_str;
+use oncekey_store::url::{self, split_address};
 use tokio_postgres::Config;
 use tokio_postgres::config::{SslMode, TargetSessionAttrs};
 
@@ -76,11 +76,8 @@ fn split(url: &str) -> Result<Vec<(&str, String)>, UrlError> {
         return Err(invalid("write `/` as %2F and `@` as %40 in the user, password and database"));
     }
     let (addresses, database) = rest.split_once('/').unwrap_or((rest, ""));
-    let (hosts, ports): (Vec<_>, Vec<_>) = addresses
-        .split(',')
-        .map(|address| address.rsplit_once(':').filter(|(_, port)| !port.contains(']')).unwrap_or((address, "")))
-        .map(|(host, port)| (host.trim_matches(['[', ']']), port))
-        .unzip();
+    let (hosts, ports): (Vec<_>, Vec<_>) =
+        addresses.split(',').map(split_address).map(|(host, port)| (host, port.unwrap_or_default())).unzip();
     let (hosts, ports) = (hosts.join(","), ports.join(","));
     let mut parameters = Vec::new();
     for (name, value) in
@@ -99,11 +96,8 @@ fn split(url: &str) -> Result<Vec<(&str, String)>, UrlError> {
     Ok(parameters)
 }
 
-/// Decodes a value, rejecting the malformed escapes that `percent_decode_str` would leave in place.
 fn percent_decode(name: &str, value: &str) -> Result<String, UrlError> {
-    let is_valid = value.split('%').skip(1).all(|rest| rest.bytes().take_while(u8::is_ascii_hexdigit).count() >= 2);
-    let decoded = percent_decode_str(value).decode_utf8().ok().filter(|_| is_valid);
-    decoded.map(String::from).ok_or_else(|| UrlError(format!("{name} has invalid percent-encoding")))
+    url::percent_decode(value).map_err(|_| UrlError(format!("{name} has invalid percent-encoding")))
 }
 
 /// Removes and interprets the TLS parameters. They do not apply to Unix sockets.

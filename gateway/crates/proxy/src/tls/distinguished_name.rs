@@ -2,8 +2,6 @@
 //!
 //! x509-parser does not escape values, so its output for a common name such as `a, O=b` is ambiguous.
 
-use std::fmt::Write;
-
 use x509_parser::asn1_rs::{Any, Tag, ToDer};
 use x509_parser::x509::{AttributeTypeAndValue, X509Name};
 
@@ -59,10 +57,7 @@ fn decode_string(value: &Any<'_>) -> Option<String> {
 
 /// Formats binary data as RFC 4514 does.
 pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold("#".to_owned(), |mut hex, byte| {
-        let _ = write!(hex, "{byte:02x}");
-        hex
-    })
+    format!("#{}", hex::encode(bytes))
 }
 
 /// Escapes a value as specified in RFC 4514, section 2.4.

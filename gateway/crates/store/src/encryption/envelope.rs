@@ -128,15 +128,11 @@ mod tests {
         Keys::parse(texts.iter().copied()).expect("keys")
     }
 
-    fn hex(bytes: &[u8]) -> String {
-        bytes.iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
-    }
-
     #[test]
     fn format_matches_test_vector() {
         let keys = keys(&KEYS);
         let encrypted = encrypt_with(keys.primary(), &[5; SALT_LEN], &AAD, b"hello");
-        assert_eq!(hex(&encrypted), TEST_VECTOR);
+        assert_eq!(hex::encode(&encrypted), TEST_VECTOR);
         assert_eq!(keys.decrypt(&AAD, &encrypted).expect("decrypted"), b"hello");
     }
 
