@@ -1,6 +1,6 @@
 //! The `oncekey` binary.
 
-/// The system allocator spends about 10% of a keyed request's time consolidating small freed buffers.
+/// Replaces the system allocator, which spends time consolidating the many small buffers that a request frees.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -106,7 +106,7 @@ fn connect(database: &DatabaseFile, options: &SqliteOptions, mode: AccessMode) -
     set_busy_timeout(&mut connection, options.busy_timeout)?;
     connection.set_prepared_statement_cache_capacity(64);
     // Make query plans independent of bound values. Otherwise statements on tables with a partial
-    // index are recompiled on every use, which takes half of the writer's time.
+    // index are recompiled on every use, which slows down the writer.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     // With mmap, an I/O error would raise a signal instead of returning an error.
     connection.execute_batch("PRAGMA foreign_keys = ON; PRAGMA mmap_size = 0; PRAGMA trusted_schema = OFF;")?;

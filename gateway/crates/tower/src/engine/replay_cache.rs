@@ -39,8 +39,7 @@ const MAX_COUNTED_RECORDS: usize = 10_000;
 /// The estimated memory, in bytes, that a cached record uses in addition to its body and headers.
 const RECORD_OVERHEAD: usize = 1024;
 
-/// The estimated memory, in bytes, that a header uses in addition to its name and value. In a measurement, a 150-byte
-/// header used about 340 bytes.
+/// The estimated memory, in bytes, that a header uses in addition to its name and value.
 const HEADER_OVERHEAD: usize = 200;
 
 /// Used to estimate the number of entries, which the cache needs to size its tables.
