@@ -15,7 +15,7 @@ fn body_with(problem: &Problem, format: &ProblemFormat) -> Value {
     serde_json::from_slice(&problem.body(format, Some(Duration::from_secs(2)))).unwrap()
 }
 
-/// The problem table in `docs/protocol.md`. Statuses are for the `default`,
+/// The problem table in `docs/reference/problems.md`. Statuses are for the `default`,
 /// `ietf` and `stripe` profiles.
 #[test]
 fn statuses_and_retry_advice_match_protocol() {
