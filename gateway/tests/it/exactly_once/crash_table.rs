@@ -121,7 +121,7 @@ async fn rust_library_places_each_order_once() {
 
 #[tokio::test]
 async fn transactional_python_route_places_each_order_once() {
-    assert_row("Python package, as above", Example::FastApi, Front::Nothing).await;
+    assert_row("Python package, transactional route", Example::FastApi, Front::Nothing).await;
 }
 
 #[tokio::test]
