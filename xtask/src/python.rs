@@ -7,10 +7,6 @@ use std::process::Command;
 use crate::workspace::{cargo, root, run};
 use crate::{Result, tools};
 
-/// The code that ruff checks, relative to the package's directory.
-const SOURCES: [&str; 5] =
-    [".", "../examples/django", "../examples/fastapi", "../examples/long-operations", "../bench/apps"];
-
 /// The oldest supported and the newest stable Python, with replacements for the pinned packages that do not run on them.
 const OTHER_PYTHONS: [(&str, &[&str]); 2] =
     [("3.11", &["Deprecated==1.3.1", "Django==5.2.20", "rpds-py==2026.9.1"]), ("3.15", &[])];
@@ -74,12 +70,12 @@ pub(crate) fn place_extension() -> Result {
     Ok(fs::rename(temporary, directory().join("oncekey/_core.abi3.so"))?)
 }
 
-/// Runs ruff, import-linter and mypy.
+/// Runs ruff on the whole repository, and import-linter and mypy on the package.
 pub(crate) fn lint() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     for arguments in [&["format", "--check"][..], &["check"]] {
         let mut ruff = command(&programs.join("ruff"));
-        run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).args(SOURCES))?;
+        run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).arg(root()))?;
     }
     run(command(&programs.join("lint-imports")).arg("--no-cache"))?;
     run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))
