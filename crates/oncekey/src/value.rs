@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn floats_are_read_back_exactly() {
-        let doubles: Vec<_> = (1..300).map(|cents| f64::from(cents) / 7.0).chain([f64::MIN, 5e-324, -0.0]).collect();
+        let doubles: Vec<_> = (1..300).map(|years| 0.9_f64.powi(years)).chain([f64::MIN, 5e-324, -0.0]).collect();
         let singles: Vec<_> = (1..300_u16).map(|cents| f32::from(cents) / 7.0).collect();
         let result = (doubles, singles);
         let stored: (Vec<f64>, Vec<f32>) = decode(&encode(&result, u64::MAX).unwrap()).unwrap();
