@@ -42,6 +42,10 @@ class Envelope:
     message: object
 
 
+class AttributeDict(dict):
+    __getattr__ = dict.get
+
+
 def event(**defaults: object) -> Any:
     """Returns a message of a new class, whose fields all have their defaults."""
     return pydantic.create_model("Event", **{name: (Any, value) for name, value in defaults.items()})()
@@ -122,6 +126,7 @@ def test_each_value_of_a_repeated_field_is_compared(database: Database, other: s
 @pytest.mark.parametrize(
     ("first", "duplicate"),
     [
+        (AttributeDict(order=1), {"order": 1}),
         (NOON, NOON.astimezone(UTC)),
         (NOON, NOON.isoformat()),
         (NOON.isoformat(), NOON),
