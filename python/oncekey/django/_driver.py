@@ -1,5 +1,6 @@
 """Django's database connections."""
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from traceback import walk_tb
@@ -20,6 +21,8 @@ from oncekey.django._settings import configuration
 
 _IN_ERROR = 3  # libpq's PQTRANS_INERROR
 _INVALID_TERMINATION = "2D000"  # The SQLSTATE of oncekey's check against an early commit.
+
+_QUERY = re.compile(r"[\s(]*SELECT\b", re.IGNORECASE)
 
 _STAYING_OPEN = nullcontext()
 
@@ -143,12 +146,16 @@ class DjangoConnection(Connection):
         self._block = enter_atomic(self.native, savepoint=has_savepoint)
         self._state = TransactionState.INTACT
         self._earlier_hooks = len(self.native.run_on_commit)
-        self.native.execute_wrappers.insert(0, self.watch_statement)
+        self._watched = {self.native, *connections.all()}
+        for database in self._watched:
+            database.execute_wrappers.insert(0, self._watch)
 
-    def watch_statement(self, execute: Callable[..., Any], *arguments: Any) -> Any:
-        """An execute wrapper that notes a transient error, even if the application catches it."""
+    def _watch(self, execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: dict[str, Any]) -> Any:
+        """An execute wrapper that notes a write to another database, and a transient error even if it is caught."""
+        if context["connection"] is not self.native and not (isinstance(sql, str) and _QUERY.match(sql)):
+            self.may_have_written_elsewhere = True
         try:
-            return execute(*arguments)
+            return execute(sql, params, many, context)
         except Error as error:
             self.had_transient_error |= super().is_transient(error)
             raise
@@ -224,8 +231,9 @@ class DjangoConnection(Connection):
         block = self._block
         self._block = None
         if block is not None:
-            with suppress(ValueError):  # The application may have cleared the list.
-                self.native.execute_wrappers.remove(self.watch_statement)
+            for database in self._watched:
+                with suppress(ValueError):  # The application may have cleared the list.
+                    database.execute_wrappers.remove(self._watch)
             block.__exit__(error_type, error_type() if error_type else None, None)
 
     async def execute(self, statement: str) -> None:

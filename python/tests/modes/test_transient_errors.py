@@ -122,8 +122,18 @@ def test_django_records_a_4xx_whose_writes_survive(
     assert django.database.entries(key) == (entries or [])
 
 
+@pytest.mark.parametrize("path", DJANGO_PATHS)
 @pytest.mark.parametrize("ending", ["raise 400", "return 400"])
-def test_django_records_a_4xx_after_a_write_to_another_database(django: Server, ending: str) -> None:
+def test_django_records_a_4xx_after_a_write_to_another_database(django: Server, path: str, ending: str) -> None:
     key = unique()
-    django.post("/listed/atomic", key, f"elsewhere DELETE FROM children, caught deadlock_detected, {ending}")
+    django.post(path, key, f"elsewhere DELETE FROM children, caught deadlock_detected, {ending}")
     assert django.database.record(key) == "completed"
+
+
+@pytest.mark.parametrize("path", DJANGO_PATHS)
+def test_write_survives_although_its_table_shares_a_schema_with_oncekey(django: Server, path: str) -> None:
+    key, table = unique(), f'oncekey."{unique()}"'
+    django.database.execute(f"CREATE TABLE {table} (id serial PRIMARY KEY); GRANT ALL ON {table} TO PUBLIC")
+    for _ in range(2):
+        django.post(path, key, f"caught deadlock_detected, sql INSERT INTO {table} VALUES (1), return 400")
+    assert (django.database.record(key), django.database.execute(f"SELECT id FROM {table}")) == ("completed", [(1,)])
