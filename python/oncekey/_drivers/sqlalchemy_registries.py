@@ -1,5 +1,6 @@
 """Marks the sessions that a thread-local `scoped_session` hands out, from the time this module is imported."""
 
+import os
 from contextlib import suppress
 from contextvars import Context
 from threading import current_thread
@@ -16,7 +17,9 @@ def _is_keyed_by_thread(registry: Any) -> bool:
     if isinstance(registry, ThreadLocalRegistry):
         return True
     scope, thread = registry.scopefunc(), current_thread()
-    if scope in (thread, id(thread), thread.ident, thread.native_id, thread.name):
+    shared = (thread, id(thread), thread.ident, thread.native_id, thread.name, os.getpid())
+    # A greenlet without a parent is a thread's main one, in which all of that thread's requests run.
+    if all(key in shared or getattr(key, "parent", 0) is None for key in (scope if type(scope) is tuple else [scope])):
         # Ask again without the request's context variables, because a request's number can equal a thread's ID.
         with suppress(Exception):
             return bool(Context().run(registry.scopefunc) == scope)

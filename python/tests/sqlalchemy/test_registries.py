@@ -1,11 +1,13 @@
 """A transactional route refuses a session that concurrent requests could share through a `scoped_session`."""
 
 import asyncio
+import os
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextvars import ContextVar
 from typing import Annotated, Any
 
+import greenlet
 import pytest
 from fastapi import Depends
 from sqlalchemy.orm import Session, scoped_session
@@ -46,6 +48,8 @@ def from_registry(registry: scoped_session[Session], *, is_async: bool = False) 
         threading.get_ident,
         threading.get_native_id,
         threading.current_thread,
+        greenlet.getcurrent,
+        lambda: (os.getpid(), threading.get_ident()),
         lambda: threading.current_thread().name,
         lambda: request_number.get(threading.get_ident()),
     ],
@@ -58,14 +62,17 @@ def test_thread_local_session_is_refused_at_once(shop: Shop, scopefunc: Any, is_
     assert (shop.orders(), shop.database.record("key")) == ([], None)
 
 
-def test_handler_may_not_use_a_registry_that_is_keyed_by_thread(shop: Shop) -> None:
+@pytest.mark.parametrize("is_called", [False, True])
+def test_handler_may_not_use_a_registry_that_is_keyed_by_thread(shop: Shop, is_called: bool) -> None:
     registry = scoped_session(shop.sessions, threading.get_ident)
-    shop.serve(lambda _: commit_or_flush(registry))
+    shop.serve(lambda _: commit_or_flush(registry() if is_called else registry))
     with pytest.raises(oncekey.TransactionError, match="thread-local `scoped_session`"):
         shop.post()
 
 
-@pytest.mark.parametrize("scopefunc", [asyncio.current_task, request_number.get])
+@pytest.mark.parametrize(
+    "scopefunc", [asyncio.current_task, request_number.get, lambda: (threading.get_ident(), asyncio.current_task())]
+)
 def test_registry_that_is_keyed_by_task_or_request_is_accepted(shop: Shop, scopefunc: Any) -> None:
     async def number_request() -> None:
         request_number.set(threading.get_native_id())  # A counter reaches this number one day.
