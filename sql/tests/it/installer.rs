@@ -83,6 +83,7 @@ async fn current_functions_are_revoked_from_public_by_a_role_that_may() {
     };
     db.execute(&format!(
         "CREATE FUNCTION oncekey.applications_own() RETURNS integer RETURN 1; \
+         CREATE FUNCTION oncekey.release(order_id bigint) RETURNS integer RETURN 1; \
          CREATE ROLE {role}; GRANT ALL ON SCHEMA oncekey TO {role}; \
          GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}, PUBLIC"
     ))
@@ -93,7 +94,7 @@ async fn current_functions_are_revoked_from_public_by_a_role_that_may() {
     assert_eq!(db.count(&callable_by("public")).await, all);
 
     db.execute(&script()).await;
-    assert_eq!((db.count(&callable_by("public")).await, db.count(&callable_by(&role)).await), (1, all));
+    assert_eq!((db.count(&callable_by("public")).await, db.count(&callable_by(&role)).await), (2, all));
 }
 
 #[tokio::test]
