@@ -37,6 +37,9 @@ pub(crate) struct GuaranteeMonitor {
 struct Inputs {
     /// The store's last reported guarantee.
     guarantee: Guarantee,
+    /// The store's highest guarantee so far, which a reload is checked against. A lapse, such as a running base backup,
+    /// would otherwise block a reload that revokes a token.
+    best: Guarantee,
     /// Empty if the node has no proxy. It then reports the store's level, because it cannot know whether
     /// all of the application's claims are transactional.
     routes: Vec<RouteConfig>,
@@ -65,16 +68,21 @@ impl GuaranteeMonitor {
         let assumed = settings.assume_guarantee.map(|level| level.value);
         let guarantee = guarantee.assume(assumed);
         let current = watch::Sender::new(guarantee_levels(routes, &guarantee));
-        let monitor = Self { store, assumed, inputs: Mutex::new(Inputs { guarantee, routes: Vec::new() }), current };
+        let monitor = Self {
+            store,
+            assumed,
+            inputs: Mutex::new(Inputs { best: guarantee.clone(), guarantee, routes: Vec::new() }),
+            current,
+        };
         monitor.set_routes(routes)?;
         Ok(monitor)
     }
 
-    /// Replaces the routes and logs their levels. Fails without changing anything if the store's
-    /// last reported guarantee does not meet a route's `min_guarantee`.
+    /// Replaces the routes and logs their levels. Fails without changing anything if the store has
+    /// never met a route's `min_guarantee`.
     pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), Error> {
         let mut inputs = self.inputs.lock();
-        check_requirements(routes, &inputs.guarantee)?;
+        check_requirements(routes, &inputs.best)?;
         log_levels(routes, &inputs.guarantee);
         inputs.routes = routes.to_vec();
         self.publish(&inputs);
@@ -104,13 +112,14 @@ impl GuaranteeMonitor {
         }
     }
 
-    fn update(&self, mut guarantee: Guarantee) {
+    fn update(&self, guarantee: Guarantee) {
         let mut inputs = self.inputs.lock();
-        // Forget the losses that have appeared since the start. They would block a reload, which may revoke a token.
-        guarantee.losses.retain(|loss| inputs.guarantee.losses.contains(loss));
+        if guarantee.level > inputs.best.level {
+            inputs.best.clone_from(&guarantee);
+        }
         let (before, now) = (inputs.guarantee.level, guarantee.level);
         if now < before {
-            let shortfalls = guarantee.limits.join(" ");
+            let shortfalls = guarantee.limits.join("; ");
             tracing::error!(%before, %now, shortfalls, "the store's guarantee level decreased");
         } else if now > before {
             tracing::info!(%before, %now, "the store's guarantee level increased");
@@ -172,7 +181,7 @@ pub(crate) fn check_requirements(routes: &[RouteConfig], store: &Guarantee) -> R
             )));
         }
         if let Some(required) = min_guarantee.filter(|required| route_level(route, store.level) < *required) {
-            let (route, level, limits) = (route.name(), store.level, store.limits.join(" "));
+            let (route, level, limits) = (route.name(), store.level, store.limits.join("; "));
             return Err(Error::usage(format_args!(
                 "route {route}: min_guarantee = \"{required}\", but the store only guarantees {level}. {limits}"
             )));

@@ -24,7 +24,7 @@ async fn guarantee_downgrade_is_reported_without_exit() {
     let upstream = CountingUpstream::start().await;
     let server = start_postgres("fsync = on").await;
     let store = server.url(&server.database().await.expect("create database"));
-    let gateway = Gateway::on_store(&store, &upstream.url(), REQUIRED).await;
+    let mut gateway = Gateway::on_store(&store, &upstream.url(), REQUIRED).await;
     gateway.wait_for_guarantee("at_most_once").await;
 
     reconfigure(&server, "ALTER SYSTEM SET synchronous_commit = off").await;
@@ -35,6 +35,7 @@ async fn guarantee_downgrade_is_reported_without_exit() {
     assert!(downgrades.len() == 1 && downgrades[0].contains("`synchronous_commit` is off"), "{log:?}");
     assert_eq!(gateway.send(&order("meanwhile")).await.status, 201);
     assert_eq!(gateway.admin_get("/readyz?store").await.status, 200);
+    gateway.reload(REQUIRED).await;
 
     reconfigure(&server, "ALTER SYSTEM RESET synchronous_commit").await;
     gateway.wait_for_guarantee("at_most_once").await;
