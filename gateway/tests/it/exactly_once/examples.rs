@@ -108,9 +108,10 @@ async fn check_endpoints(client: &Client) {
     }
 }
 
-/// A slow order can be read while it runs, and is created later.
+/// A slow order can be read while it runs, and is created later. The client uses a host name, which polls must repeat.
 async fn check_slow_order(client: &Client) {
-    let send = async |request: TestRequest| client.call(&request).await.expect("response");
+    let send =
+        async |request: TestRequest| client.call(&request.header("host", "shop.example")).await.expect("response");
     let first = send(order("/orders", "made-to-order")).await;
     let id = first.header("oncekey-operation-id").expect("operation ID");
     let status = async || send(TestRequest::get(format!("/orders/{id}")).scope("acc-1")).await.json()["status"].take();

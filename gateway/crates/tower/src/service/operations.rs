@@ -358,7 +358,7 @@ fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
 fn not_found(route: &Route) -> Response<ResponseBody> {
     const BODY: &str = concat!(
         r#"{"type":"about:blank","title":"Not Found","status":404,"detail":"The operation was not found. "#,
-        "If your credentials are unchanged, repeat the POST with the same key. ",
+        "If your credentials are unchanged, repeat the POST with the same key, at the same host name. ",
         r#"Otherwise the operation may exist, and repeating the POST could execute it again."}"#,
     );
     let mut response = Response::new(ResponseBody::whole(BODY.into()));
