@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use http::header::CONTENT_TYPE;
+use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::RecordedResponse;
 use oncekey_core::policy::RecordingPolicy;
@@ -21,7 +21,7 @@ use crate::admin::changes::RecordAction;
 pub(crate) const MAX_BYTES: usize = 16 * 1024 * 1024;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 /// Headers of a copied response that are dropped without an error, because the server sets them for each replay.
-const PER_MESSAGE: [&str; 5] = ["connection", "content-length", "date", "keep-alive", "transfer-encoding"];
+const PER_MESSAGE: [&str; 6] = ["alt-svc", "connection", "content-length", "date", "keep-alive", "transfer-encoding"];
 
 #[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -45,6 +45,8 @@ impl TargetState {
 /// Parses a standalone response, in the format of a resolve request's `response` member.
 pub(crate) fn parse_response(json: &[u8]) -> Result<RecordAction, String> {
     let shape = r#"a response is {"status","headers","body" or "body_base64", optional "trailers"}"#;
+    // Skip the byte order mark that editors on Windows write.
+    let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
     serde_json::from_slice::<ResponseJson>(json).map_err(|error| format!("{error}; {shape}"))?.into_action()
 }
 
@@ -72,6 +74,9 @@ impl ResponseJson {
         let text = self.body.map(|body| body_text(&body, &mut headers)).transpose()?;
         let body = match (text, self.body_base64) {
             (Some(_), Some(_)) => return Err(r#"set "body" or "body_base64", not both"#.to_owned()),
+            (_, None) if headers.contains_key(CONTENT_ENCODING) => {
+                return Err("the body is not compressed, so remove the header Content-Encoding".to_owned());
+            }
             (text, None) => text.unwrap_or_default().into_bytes(),
             (None, Some(text)) => STANDARD.decode(text).map_err(|error| format!("the body is not base64: {error}"))?,
         };
@@ -151,6 +156,17 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn copied_response_is_accepted_unless_its_replay_would_be_unreadable() {
+        let parse = |header: &str, body: &str| {
+            parse_response(format!("\u{feff}{{\"status\": 201, \"headers\": {{{header}}}, {body}}}\r\n").as_bytes())
+                .err()
+        };
+        assert_eq!(parse(r#""Alt-Svc": "clear""#, r#""body": "a""#), None);
+        assert_eq!(parse(r#""Content-Encoding": "gzip""#, r#""body_base64": "H4sI""#), None);
+        assert!(parse(r#""Content-Encoding": "gzip""#, r#""body": "a""#).unwrap().contains("Content-Encoding"));
+    }
 
     #[test]
     fn body_is_text_or_a_json_value_as_written() {

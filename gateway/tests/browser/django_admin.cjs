@@ -118,7 +118,7 @@ async function doubleClick(context) {
   assert.equal((await delivered).status, 302);
   await page.mouse.click(x + 5, y + 5);
 
-  assert.match(await page.locator(".messagelist").innerText(), /^Operation \S+ is resolved as failed/);
+  assert.match(await page.locator(".messagelist").innerText(), /^Operation \S+ (is|was) resolved as failed/);
   assert.equal((await pay("impatient", 100)).status, 201);
 }
 

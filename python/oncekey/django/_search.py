@@ -20,12 +20,13 @@ PAGE_SIZE = 100
 #
 # 1. Empty.
 # 2. The scope, or whole parts of a scope such as `["acme","7"]`. Letter case, spaces, quotes and brackets are ignored.
-# 3. At least the first eight characters of the operation ID.
+# 3. At least the first eight characters of the operation ID, or any text with the whole ID, such as a line of a log.
 # 4. Whole segments of the path or the route, with a slash. The method may come first.
 #
 # A search for any substring could not select the customer `7`, because most IDs and many paths have that digit.
 _MATCHES = """term = ''
     OR strpos(',' || translate(lower(scope), ' "[]', '') || ',', ',' || translate(lower(term), ' "[]', '') || ',') > 0
+    OR length(term) > 36 AND strpos(lower(term), operation_id::text) > 0
     OR length(term) >= 8 AND starts_with(operation_id::text, translate(lower(term), '"', ''))
     OR strpos(term, '/') > 0 AND strpos(concat(method, ' ', path, '/ /', route, '/'), rtrim(term, '/') || '/') > 0"""
 

@@ -34,7 +34,7 @@ _RESOLVED = {
     "completed": "Operation {id} is resolved as completed. Retries get your response.",
     "failed": "Operation {id} is resolved as failed. The next retry executes it.",
 }
-_REPEATED = " You sent the form more than once, and this was the result of the first time."
+_REPEATED = "Operation {id} was resolved as {outcome} when you first sent this form. You sent it more than once."
 
 if TYPE_CHECKING:
     _ModelAdmin = admin.ModelAdmin["UnknownOperation"]
@@ -88,6 +88,9 @@ class _CompletedForm(_FailedForm):
             if not colon:
                 raise forms.ValidationError("Write each header as “Name: value”.")
             headers.setdefault(name.strip().lower(), []).append(value.strip())
+        # Reject two headers of a copied response. One could hand over a session, and the other misdescribes this body.
+        if headers.keys() & {"set-cookie", "content-encoding"}:
+            raise forms.ValidationError("Remove Set-Cookie and Content-Encoding, which fit only the original response.")
         return headers
 
     def clean_body(self) -> bytes | None:
@@ -177,7 +180,7 @@ class UnknownOperationAdmin(_ModelAdmin):
                 arguments = {name: value for name, value in form.cleaned_data.items() if name != "is_confirmed"}
                 try:
                     is_first = _resolve(*seen, outcome=outcome, operator=request.user.get_username(), **arguments)
-                    message = _RESOLVED[outcome].format(id=operation_id) + ("" if is_first else _REPEATED)
+                    message = (_RESOLVED[outcome] if is_first else _REPEATED).format(id=operation_id, outcome=outcome)
                     return self._back_to_list(request, message, messages.SUCCESS)
                 except ValueError as error:
                     form.add_error(None, f"Nothing was changed, because {error}.")

@@ -54,19 +54,22 @@ export function openPurgeDialog(record) {
   }));
 }
 
-/** Counts the records that match `search`, and then offers to change exactly those. */
-export function openBulkDialog(search) {
+/** Counts the records that match a listing's search, and then offers to change exactly those. */
+export function openBulkDialog({ filter: search, items, next }) {
   const conditions = Object.entries(search).filter(([, value]) => value !== "");
   const filter = Object.fromEntries(conditions);
   openDialog("Change matching records", conditions.map(([name, value]) => [formatName(name), value]), async () => {
     if (conditions.length === 0) throw new Error("Search with at least one filter first.");
     if (filter.status) throw new Error("A recorded 5xx cannot be changed in bulk. Open each record instead.");
     const { matched, unknown, skipped, versions, has_more: hasMore } = await send("POST", "purge", { filter, dry_run: true });
+    // The operator has checked the listed rows, so a record that has appeared or changed since must not pass for one.
+    const unlisted = versions.filter((version) => !items.some((item) => item.version === version)).length;
+    if (unlisted && !next) throw new Error("Records have appeared or changed since the list was read. Refresh it, and check them first.");
     const running = skipped ? ` It skips ${formatCount(skipped, "running operation")}.` : "";
     const count = (as) => (as === "purge" ? matched : unknown);
     return {
       description: `A purge affects ${formatCount(matched, "record")}, including ${formatNumber(unknown)} with an unknown outcome.${running} `
-        + `Resolving affects only the unknown ones.${hasMore ? MORE : ""}`,
+        + `${unlisted ? `The list does not show ${formatNumber(unlisted)} of them. ` : ""}Resolving affects only the unknown ones.${hasMore ? MORE : ""}`,
       actions: ["completed", "failed", "purge"],
       count,
       async apply(as, body) {
@@ -137,11 +140,12 @@ async function openDialog(title, subject, prepare) {
     } catch (error) {
       return report(error.message, "error");
     }
-    // The dialog stays locked unless the input was invalid. A second call would report that nothing has changed.
+    // The dialog stays locked unless the input was invalid or the store was down. A second call would report that
+    // nothing has changed.
     setLocked(true);
     report("Applying the change. Closing this dialog does not stop it.", "");
     const { text, error } = await plan.apply(as, body).then((text) => ({ text }), (error) => ({ error }));
-    if (error?.status === 400) setLocked(false);
+    if ([400, 503].includes(error?.status)) setLocked(false);
     const message = text ?? error.detail ?? `${error.message} The change may have been applied, so check the audit log.`;
     report(message, error ? "error" : "ok");
     if (!dialog.open || !dialog.isConnected) addNotice([element("strong", `${title}: ${message}`), describeSubject()], error ? "error" : "ok");

@@ -13,9 +13,10 @@ const REST_FACTOR = 10;
 export class Listing {
   /** The query that the table shows or is loading. */
   filter = null;
+  items = [];
+  /** The cursor of the next page, or null if the table shows everything. */
+  next = null;
   #options;
-  #items = [];
-  #next = null;
   #latestLoad = 0;
   #refreshAt = Infinity;
 
@@ -25,7 +26,7 @@ export class Listing {
    */
   constructor(options) {
     this.#options = options;
-    byId(`${options.id}-more`).onclick = () => this.load(this.filter, this.#next);
+    byId(`${options.id}-more`).onclick = () => this.load(this.filter, this.next);
   }
 
   /** Loads a page, and returns whether nothing matches. The answer is dropped if a later load has started. */
@@ -36,7 +37,7 @@ export class Listing {
     byId(`${id}-more`).disabled = true;
     // Remove the results of another query, which would look like the answer while this one is running.
     if (filter !== this.filter) {
-      [this.filter, this.#items, this.#next] = [filter, [], null];
+      [this.filter, this.items, this.next] = [filter, [], null];
       byId(`${id}-age`).replaceChildren();
       this.#render("Searching… In a large store, this can take up to a minute.");
     }
@@ -50,11 +51,11 @@ export class Listing {
     const hasFilter = Object.values(filter).some(Boolean);
     if (isRepeated) this.#refreshAt = Date.now() + (page.error && !hasFilter ? 0 : REST_FACTOR * (Date.now() - started));
     if (page.error) return this.#render(page.error.message, "error");
-    this.#items = [...(cursor ? this.#items : []), ...page[id]];
-    this.#next = page.next;
+    this.items = [...(cursor ? this.items : []), ...page[id]];
+    this.next = page.next;
     if (!cursor) update(byId(`${id}-age`), readNotice(started, () => this.load()));
-    this.#render(this.#items.length > 0 ? "" : emptyText(hasFilter));
-    return this.#items.length === 0;
+    this.#render(this.items.length > 0 ? "" : emptyText(hasFilter));
+    return this.items.length === 0;
   }
 
   /** Repeats a query whose answer fits on one page, or that failed while the store was unavailable. */
@@ -64,9 +65,9 @@ export class Listing {
 
   #render(message, className = "") {
     const { id, toRow } = this.#options;
-    update(byId(id).tBodies[0], this.#items.map(toRow));
-    byId(id).hidden = this.#items.length === 0;
-    byId(`${id}-more`).hidden = !this.#next;
+    update(byId(id).tBodies[0], this.items.map(toRow));
+    byId(id).hidden = this.items.length === 0;
+    byId(`${id}-more`).hidden = !this.next;
     Object.assign(byId(`${id}-message`), { textContent: message, hidden: !message, className: `empty ${className}` });
   }
 }

@@ -56,8 +56,9 @@ function searchRow(record) {
 /** Shows the records that match the filter in the page's URL, and the audit log of its scope and key. */
 async function search(filter) {
   for (const [name, value] of Object.entries(filter)) byId("search").elements[name].value = value;
-  const [isEmpty] = await Promise.all([records.load(filter), audit.load({ scope: filter.scope, key: filter.key })]);
-  if (!isEmpty || filter !== records.filter) return;
+  const [isEmpty, hasNoEntries] = await Promise.all([records.load(filter), audit.load({ scope: filter.scope, key: filter.key })]);
+  // The audit log can still have the exact key of a purged record.
+  if (!isEmpty || (filter.key && !hasNoEntries) || filter !== records.filter) return;
   // Put the cleaned values into the URL and the form, so that the operator sees what the list and a bulk change use.
   const cleaned = Object.entries(filter).map(([name, value]) => [name, cleanPasted(value)]);
   if (cleaned.some(([name, value]) => value !== filter[name])) navigate(Object.fromEntries(cleaned), { replace: true });
@@ -91,7 +92,7 @@ export function initSearch() {
     navigate({ id: operation.match(UUID)?.[0].toLowerCase() ?? operation });
   };
   // Use the search that is listed. The form may have been edited since.
-  byId("bulk").onclick = () => openBulkDialog(records.filter);
+  byId("bulk").onclick = () => openBulkDialog(records);
   document.addEventListener("recordschange", () => [records, audit].forEach((listing) => listing.load()));
   follow(Object.keys(NO_FILTER), search);
 }

@@ -69,7 +69,9 @@ pub(crate) async fn change(
     // After a store error, earlier batches are already applied, so report them before failing.
     refusals.for_each(|refusal| console.note(&refusal));
     print_ids(&change, false, console)?;
-    if change.matched.len() != 1 || change.changed.len() != 1 {
+    if change.matched.is_empty() {
+        console.note("No record matches. A scope and a key must be exact, so check for spaces and quotes.");
+    } else if change.matched.len() != 1 || change.changed.len() != 1 {
         console.note(&format!("{} of {count} changed.", change.changed.len()));
     }
     if !change.changed.is_empty() {

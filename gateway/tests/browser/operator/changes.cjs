@@ -76,6 +76,22 @@ async function bulkChangeOfCountedRecords(page) {
   assert.deepEqual(await storedKeys(), ["new", "retried"]);
 }
 
+async function bulkChangeOfOutdatedList(page) {
+  for (let number = 0; number < 21; number++) await order("acc-1", `order-${number}`, 502);
+  await open(page);
+  await search(page, { scope: "acc-1" }, 20);
+  await page.locator("#bulk").click();
+  await waitForText(page, "#change-description", "The list does not show 1 of them.");
+  await page.locator("#change-cancel").click();
+  await page.locator("#records-more").click();
+  await rows(page).nth(20).waitFor();
+
+  await order("acc-1", "never-listed", 502);
+  await page.locator("#bulk").click();
+  await waitForText(page, "#change-result", "Records have appeared or changed since the list was read.");
+  assert.ok(await page.locator("#change-apply").isDisabled());
+}
+
 async function doubleClick(page) {
   for (const key of ["order-1", "order-2"]) await order("acc-1", key);
   await open(page);
@@ -124,5 +140,6 @@ async function lostResult(page) {
 }
 
 module.exports = {
-  purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, doubleClick, lateResult, lostResult,
+  purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, bulkChangeOfOutdatedList,
+  doubleClick, lateResult, lostResult,
 };

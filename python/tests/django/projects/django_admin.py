@@ -210,6 +210,7 @@ class Page(TestCase):
             (ids["17"].upper(), ["17"]),
             (f'"{ids["17"]}"', ["17"]),
             (ids["17"][:8], ["17"]),
+            (f"Oncekey-Operation-Id: {ids['17']}", ["17"]),
             ("/orders/9", ["order 9"]),
             ("POST /orders/9/pay", ["order 9"]),
             ("/orders/", ["order 9", "order 91"]),
@@ -275,7 +276,7 @@ class Page(TestCase):
         url = f"{self.url}completed/"
         self.assertNotContains(self.client.post(url, COMPLETED, follow=True), "more than once")
         repeat = self.client.post(url, COMPLETED, follow=True)
-        self.assertContains(repeat, "is resolved as completed. Retries get your response. You sent the form more than")
+        self.assertContains(repeat, "was resolved as completed when you first sent this form")
         self.assertContains(self.client.post(url, {**COMPLETED, "body": "8"}, follow=True), "Nothing was changed")
         self.client.force_login(User.objects.create_superuser("bob"))
         self.assertContains(self.client.post(url, COMPLETED, follow=True), "Nothing was changed")
@@ -344,6 +345,8 @@ class Page(TestCase):
             ({"headers": "Location"}, "Name: value"),
             ({"headers": "Content-Type: text/plain\na b: c"}, "invalid header"),
             ({"headers": "Content-Type: text/plain\nLink: a\u2028b: c"}, "is not ASCII"),
+            ({"headers": "Content-Type: text/plain\nSet-Cookie: a=b"}, "Remove Set-Cookie"),
+            ({"headers": "Content-Type: text/plain\nContent-Encoding: gzip"}, "Remove Set-Cookie and Content-Encoding"),
             ({"headers": ""}, "needs a Content-Type"),
             ({"body": "[NaN]"}, "the body is not"),
             ({"status": "204"}, "has no body"),
@@ -465,7 +468,7 @@ class Commit(unittest.TestCase):
             sql("SELECT FROM oncekey.idempotency_keys FOR UPDATE")
             pages = threads.map(send, clients)
             wait_until("the repeat to wait", lambda: REGISTRY.get_sample_value("oncekey_waiters"))
-        assert [b"is resolved as failed" in page for page in pages] == [True, True]
+        assert [b"resolved as failed" in page for page in pages] == [True, True]
         assert audit_log() == [("ada", "failed")]
 
 

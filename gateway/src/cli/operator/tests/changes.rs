@@ -151,7 +151,10 @@ async fn filter_requires_confirmation() {
 async fn empty_match_succeeds_without_prompt() {
     let fixture = fixture();
     let output = records(&fixture, "purge --scope missing-account").await;
-    assert_eq!(output.streams(), ("", "0 of 0 records changed.\n"));
+    assert_eq!(
+        output.streams(),
+        ("", "No record matches. A scope and a key must be exact, so check for spaces and quotes.\n")
+    );
 }
 
 #[tokio::test]

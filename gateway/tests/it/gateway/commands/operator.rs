@@ -39,6 +39,7 @@ scenarios! {
     chromium_correction_spares_another_correction: "correctionAfterCorrection",
     chromium_bulk_change_uses_the_listed_search: "bulkChangeOfListedSearch",
     chromium_bulk_change_affects_only_the_counted_records: "bulkChangeOfCountedRecords",
+    chromium_bulk_change_refuses_an_outdated_list: "bulkChangeOfOutdatedList",
     chromium_double_click_makes_one_change: "doubleClick",
     chromium_late_result_stays_out_of_another_dialog: "lateResult",
     chromium_lost_result_is_reported_as_uncertain: "lostResult",
