@@ -8,7 +8,7 @@ import pytest
 from tests.apps.memory import BODY_SIZE
 from tests.support.harness import MODE_PATHS, TIMEOUT, Database, Server, gunicorn, unique, uvicorn
 
-ROUNDS = 12
+ROUNDS = 30
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,8 @@ def test_requests_on_one_connection_leave_nothing_behind(
         for _ in range(ROUNDS):
             send_round()
         after = client.get("/report").json()
-    # The server holds the latest bodies. asyncio keeps about 100 cancelled timers, each with a request's two objects.
-    assert after["bodies"] < ROUNDS / 2
+    # A busy server holds up to a dozen recent bodies, whereas a leak on any one path would keep one for each round.
+    assert after["bodies"] < ROUNDS
+    # asyncio keeps about 100 cancelled timers, each with a request's two objects.
     assert after["requests"] < 250
     assert after["finalizers"] - before["finalizers"] < ROUNDS

@@ -38,6 +38,7 @@ const DEFAULT_MAX_REQUEST_SIZE: u64 = 1024 * 1024;
 /// ```
 #[derive(Clone, Debug)]
 #[must_use]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Route {
     pub(crate) methods: Vec<Method>,
     /// `None` matches every path.

@@ -42,8 +42,8 @@ impl Listener {
 
     async fn printed_token(&self) -> String {
         let link = format!("http://{}/#token=", self.address);
-        let line = self.process.stdout().wait_for(&link).await.expect("a link");
-        line.split_once(&link).expect("a link").1.trim().to_owned()
+        let printed = self.process.stdout().wait_for(&link).await.expect("a link");
+        printed.split_once(&link).expect("a link").1.trim().to_owned()
     }
 
     async fn status(&self, path: &str, token: &str) -> u16 {

@@ -77,9 +77,10 @@ async fn shadow_mode_predicts_the_same_answers() {
             harness.send(request).await;
             run_pending_tasks().await;
         }
-        let expected = match is_retry {
-            true => orders_counts([("shadow_executed", 1), ("shadow_replayed", 1), ("shadow_key_reused", 1)]),
-            false => orders_counts([("shadow_executed", 1), ("shadow_key_reused", 2)]),
+        let expected = if is_retry {
+            orders_counts([("shadow_executed", 1), ("shadow_replayed", 1), ("shadow_key_reused", 1)])
+        } else {
+            orders_counts([("shadow_executed", 1), ("shadow_key_reused", 2)])
         };
         assert_eq!(harness.take_request_counts(), expected, "{first}, then {second}");
     }
