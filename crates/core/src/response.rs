@@ -8,6 +8,7 @@ use http::header::{
     TRAILER, WWW_AUTHENTICATE,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use percent_encoding::{CONTROLS, utf8_percent_encode};
 
 use crate::TraceContext;
 use crate::policy::RecordingPolicy;
@@ -141,10 +142,11 @@ pub fn recorded_lines(headers: &HeaderMap, recording: &RecordingPolicy) -> Strin
     lines
 }
 
-/// Reverses [`recorded_lines`] for one value. A character that is not Latin-1 becomes `?`.
+/// Reverses [`recorded_lines`] for one value. Text that is not Latin-1 comes from a caller of the SQL interface, and is
+/// percent-encoded, so that a URL keeps its meaning.
 pub fn recorded_value(text: &str) -> Option<HeaderValue> {
-    let bytes: Vec<_> = text.chars().map(|character| u8::try_from(character).unwrap_or(b'?')).collect();
-    HeaderValue::from_bytes(&bytes).ok()
+    let bytes: Result<Vec<_>, _> = text.chars().map(u8::try_from).collect();
+    HeaderValue::try_from(bytes.unwrap_or_else(|_| utf8_percent_encode(text, CONTROLS).to_string().into())).ok()
 }
 
 /// Reads the status, headers and body of a replay from `oncekey._claim_or_replay` or `oncekey._reserve`. They return a

@@ -140,7 +140,7 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
     };
     let mut headers = HeaderMap::new();
     for (name, value) in lines {
-        // Clients read other bytes as Latin-1, and the libraries replay a character outside Latin-1 as `?`.
+        // Accept only ASCII. Clients read other bytes as Latin-1, which would garble UTF-8.
         if !value.is_ascii() {
             return Err(format!("header {name:?} has characters that are not ASCII; percent-encode them"));
         }

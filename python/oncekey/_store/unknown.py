@@ -245,7 +245,7 @@ def _decode_time(text: str) -> datetime:
 def _encode_response(headers: Mapping[str, str | list[str]], body: object) -> tuple[str, bytes]:
     """Returns the headers as a JSON object, and the bytes of the body."""
     for name, value in headers.items():
-        # Accept only ASCII. A replay sends each character as one Latin-1 byte, and any other character as "?".
+        # Accept only ASCII. A replay sends "é" as one Latin-1 byte, which is not what a client expects in a URL.
         if not json.dumps(value, ensure_ascii=False).isascii():
             raise ValueError(f"the header {name!r} is not ASCII; percent-encode its value, as in /caf%C3%A9 for /café")
     if body is None:

@@ -60,6 +60,7 @@ INSTALLED_APPS: list[str]
 MIDDLEWARE: list[str]
 """
 NAMES = {
+    "urlpatterns": "list[Any]",
     **dict.fromkeys(["connectable", "engine", "test_engine"], "Engine"),
     **dict.fromkeys(["LabelRow", "ModelViewSet", "NewRefund", "OrderRow", "Payment", "PaymentRow"], "Any"),
     **dict.fromkeys(["WalletRow", "current_account_id", "current_user", "get_db", "send_receipt"], "Any"),

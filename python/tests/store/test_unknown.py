@@ -81,6 +81,17 @@ def test_retry_after_a_crash_follows_the_resolution(server: Server) -> None:
     assert (retry.status_code, is_replay(retry)) == (201, False)
 
 
+def test_header_that_sql_has_stored_beyond_latin_1_is_percent_encoded(server: Server) -> None:
+    key, route = unique(), Route(server, "/at-most-once")
+    assert route.post(key, "return 500").status_code == 500
+    server.database.execute(
+        "SELECT oncekey.resolve(operation_id, claim_no, 'completed', 'exists', 'ada', 201, %s, '', 'default', "
+        "recorded_at) FROM oncekey.list_unknown(include_errors => true)",
+        '{"Location": "/заказы/7/?a=%20"}',
+    )
+    assert route.post(key, "return 500").headers["location"] == "/%D0%B7%D0%B0%D0%BA%D0%B0%D0%B7%D1%8B/7/?a=%20"
+
+
 def test_payment_that_charged_and_then_raised_is_resolved(server: Server) -> None:
     database, key, steps = server.database, unique(), "insert charge, commit, crash"
     with Server.start(database, server.kind) as second:

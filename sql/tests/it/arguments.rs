@@ -175,7 +175,7 @@ async fn invalid_argument_of_an_operator_is_named() {
         ("reason", "repeat('é', 1000)", &["''", "repeat('a', 1001)"]),
         ("operator_name", "repeat('é', 255)", &["''", "repeat('a', 256)"]),
         ("status", "599", &["199", "600"]),
-        ("headers", "'{}'", &["'[]'", r#"'{"a": "b\nc: d"}'"#, r#"'{"location": "/заказы"}'"#]),
+        ("headers", "'{}'", &["'[]'", r#"'{"a": "b\nc: d"}'"#]),
         ("body", "''", &[]),
         namespace,
     ];

@@ -277,7 +277,7 @@ fn trailers_are_filtered_like_headers() {
 fn replay_is_decoded_only_from_a_plain_head_with_its_body() {
     let (status, headers, body) = decode_replay("1 201 stored\na:é\na:€\n\n\n\nbody".into()).unwrap();
     let values: Vec<_> = headers.get_all("a").iter().map(HeaderValue::as_bytes).collect();
-    assert_eq!((status.as_u16(), &values[..], &body[..]), (201, &[&b"\xe9"[..], b"?"][..], &b"\n\nbody"[..]));
+    assert_eq!((status.as_u16(), &values[..], &body[..]), (201, &[&b"\xe9"[..], b"%E2%82%AC"][..], &b"\n\nbody"[..]));
     for other in [
         "",
         "1 201 not-stored\n\n",

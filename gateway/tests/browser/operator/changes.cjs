@@ -1,7 +1,7 @@
 // A change applies only to what the operator saw, and its result is reported as it happened.
 
 const assert = require("node:assert/strict");
-const { admin, delayAnswer, field, open, order, search, storedKeys, waitForText } = require("./steps.cjs");
+const { admin, delayAnswer, field, open, order, rows, search, storedKeys, waitForText } = require("./steps.cjs");
 
 const isChange = (request) => request.method() !== "GET" && !request.postDataJSON().dry_run;
 
