@@ -68,12 +68,8 @@ impl GuaranteeMonitor {
         let assumed = settings.assume_guarantee.map(|level| level.value);
         let guarantee = guarantee.assume(assumed);
         let current = watch::Sender::new(guarantee_levels(routes, &guarantee));
-        let monitor = Self {
-            store,
-            assumed,
-            inputs: Mutex::new(Inputs { best: guarantee.clone(), guarantee, routes: Vec::new() }),
-            current,
-        };
+        let inputs = Mutex::new(Inputs { best: guarantee.clone(), guarantee, routes: Vec::new() });
+        let monitor = Self { store, assumed, inputs, current };
         monitor.set_routes(routes)?;
         Ok(monitor)
     }

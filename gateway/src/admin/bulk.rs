@@ -91,15 +91,8 @@ pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, body: Body) -
     let shape = r#"{"filter":{…} or "all":true}, optionally with "reason", "versions" or "dry_run": true"#;
     let request: BulkPurgeRequest = parse_json(body, shape)?;
     let filter = request.filter.unwrap_or_default().into_filter(request.all)?;
-    run(
-        admin.session(),
-        RecordAction::Purge,
-        filter,
-        request.versions,
-        request.dry_run,
-        caller.operator(request.reason)?,
-    )
-    .await
+    let operator = caller.operator(request.reason)?;
+    run(admin.session(), RecordAction::Purge, filter, request.versions, request.dry_run, operator).await
 }
 
 /// Finds the matching records and, unless this is a dry run, changes them.

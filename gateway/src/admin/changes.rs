@@ -108,18 +108,8 @@ pub(crate) struct Change {
 impl Change {
     /// Prepares a change of the records with these IDs.
     pub(crate) fn new(action: RecordAction, matched: Vec<OperationId>) -> Self {
-        let (changed, refused) = (Vec::new(), Vec::new());
-        Self {
-            action,
-            filter: None,
-            versions: None,
-            matched,
-            unknown: 0,
-            changed,
-            refused,
-            skipped: 0,
-            has_more: false,
-        }
+        let (filter, versions, changed, refused) = Default::default();
+        Self { action, filter, versions, matched, unknown: 0, changed, refused, skipped: 0, has_more: false }
     }
 
     /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::telemetry::metrics::ShadowOutcome;
 
-/// The number of keys in one generation. Two full generations use about 25 MB, and 10 MB more for host names.
+/// The number of keys in one generation, which limits the memory of the history.
 const GENERATION_SIZE: usize = 50_000;
 
 /// Remembers at least the last [`GENERATION_SIZE`] keys, and at most twice as many.
