@@ -62,10 +62,15 @@ def test_thread_local_session_is_refused_at_once(shop: Shop, scopefunc: Any, is_
     assert (shop.orders(), shop.database.record("key")) == ([], None)
 
 
-@pytest.mark.parametrize("is_called", [False, True])
-def test_handler_may_not_use_a_registry_that_is_keyed_by_thread(shop: Shop, is_called: bool) -> None:
+def test_handler_may_commit_a_second_session_from_a_registry(shop: Shop) -> None:
+    audit_log = scoped_session(shop.sessions)
+    shop.serve(lambda _: commit_or_flush(audit_log()))
+    assert shop.post().status_code == 200
+
+
+def test_handler_may_not_use_a_registry_that_is_keyed_by_thread(shop: Shop) -> None:
     registry = scoped_session(shop.sessions, threading.get_ident)
-    shop.serve(lambda _: commit_or_flush(registry() if is_called else registry))
+    shop.serve(lambda _: commit_or_flush(registry))
     with pytest.raises(oncekey.TransactionError, match="thread-local `scoped_session`"):
         shop.post()
 
