@@ -116,6 +116,8 @@ class DjangoConnection(Connection):
     """Adapts a Django connection. The transaction is an atomic block, so Django refuses `commit()` and `rollback()`."""
 
     is_async = False
+    # Whether a view runs in the transaction, so that its statements on other databases need watching too.
+    is_for_view = False
     _block: transaction.Atomic | None = None
     _state = TransactionState.INTACT
     _last_cursor: Any = None
@@ -146,7 +148,11 @@ class DjangoConnection(Connection):
         self._block = enter_atomic(self.native, savepoint=has_savepoint)
         self._state = TransactionState.INTACT
         self._earlier_hooks = len(self.native.run_on_commit)
-        self._watched = {self.native, *connections.all()}
+        self._watched = {self.native}
+        # Avoid `connections.all()`. It raises if a thread adds an alias meanwhile, or if an unused one lacks a driver.
+        for alias in list(connections) if self.is_for_view else ():
+            with suppress(Exception):
+                self._watched.add(connections[alias])
         for database in self._watched:
             database.execute_wrappers.insert(0, self._watch)
 

@@ -1167,6 +1167,13 @@ class OutsideTestCase(Requests, TransactionTestCase):
         results = [oncekey.once(connection, bill, False, scope="billing", key="a") for _ in range(2)]
         assert (entries(), calls, results) == (["invoice"], [TransactionStatus.IDLE], [10, 10])
 
+    def test_unused_alias_may_lack_its_driver(self) -> None:
+        legacy = {**connection.settings_dict, "ENGINE": "missing.backend", "ATOMIC_REQUESTS": False}
+        with mock.patch.dict(connections.settings, legacy=legacy):
+            assert oncekey.once(connection, lambda _: 7, scope="billing", key="alias") == 7
+            self.check_retry("/transactional", "a", 201, ["a"])
+        assert not connection.in_atomic_block
+
     def test_message_is_remembered_for_45_days_unless_ttl_is_set(self) -> None:
         lifetime = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE idempotency_key = %s"
         for setting, days in [({}, 45), ({"TTL": timedelta(days=2)}, 2), ({"TTL": timedelta(days=90)}, 90)]:
