@@ -2,6 +2,7 @@
 
 from itertools import product
 
+import fastapi
 import httpx
 import pytest
 
@@ -10,11 +11,14 @@ from tests.support.harness import MODE_PATHS, TIMEOUT, Database, Server, gunicor
 
 ROUNDS = 30
 
+# An older FastAPI keeps every exception of a `def` handler in a reference cycle, even without oncekey.
+THREADED_PATHS = ["/threaded"] if tuple(map(int, fastapi.__version__.split("."))) >= (0, 165) else []
+
 
 @pytest.mark.parametrize(
     ("command", "paths"),
     [
-        pytest.param(uvicorn("memory_fastapi:app"), [*MODE_PATHS, "/threaded"], marks=pytest.mark.ci),
+        pytest.param(uvicorn("memory_fastapi:app"), [*MODE_PATHS, *THREADED_PATHS], marks=pytest.mark.ci),
         (gunicorn("memory_django:wsgi"), MODE_PATHS),
     ],
     ids=["fastapi", "django"],
