@@ -236,7 +236,10 @@ async fn check_retry(gateway: &Gateway, operation: &Operation, context: &str) {
     }
     // A record of format version 1 has no host name, so it also replays for a request that has none. A webhook has
     // separate keys for each host.
-    if operation.retry == Retry::Replays && context.contains("0.1.0") && operation.name != "webhook" {
+    if operation.retry == Retry::Replays
+        && context.contains("tests/stored-formats/0.1.0")
+        && operation.name != "webhook"
+    {
         let raw = gateway.exchange(to_bytes(&operation.request.replacen("api.example", "127.0.0.1", 1))).await;
         assert_eq!(&Response::new(&raw), original, "{context}");
     }
