@@ -115,6 +115,11 @@ class _PooledConnection(_OwnConnection):
             return await super().fetch_row(statement, *parameters)
 
 
+def _ping_asyncpg(connection: Any) -> None:
+    """Pings in one round trip. SQLAlchemy's ping takes three, and prepares a statement that PgBouncer can lose."""
+    connection.run_async(lambda driver: driver.execute("SELECT 1"))
+
+
 class EnginePool(Pool):
     def __init__(self, engine: Any) -> None:
         self.is_async = not isinstance(engine, Engine)
@@ -126,13 +131,14 @@ class EnginePool(Pool):
     def _ping_when_needed(self) -> None:
         """Makes the pool replace a closed connection before it lends it out, while `needs_ping` asks for that."""
         pool, dialect = self._engine.pool, self._engine.dialect
+        send_ping = _ping_asyncpg if dialect.driver == "asyncpg" else dialect.do_ping
 
         def ping(connection: Any, record: Any, _: object) -> None:
             if not record.info.pop("oncekey.is_new", False) and needs_ping.get()():
                 try:
                     # Skip the ping if the application has left a transaction open, in which psycopg refuses it.
                     with suppress(dialect.loaded_dbapi.ProgrammingError):
-                        dialect.do_ping(connection)
+                        send_ping(connection)
                 except Exception as error:
                     raise InvalidatePoolError from error
 

@@ -150,7 +150,7 @@ class DjangoConnection(Connection):
         self._earlier_hooks = len(self.native.run_on_commit)
         self._watched = {self.native}
         # Avoid `connections.all()`. It raises if a thread adds an alias meanwhile, or if an unused one lacks a driver.
-        for alias in list(connections) if self.is_for_view else ():
+        for alias in set(connections) - {self.native.alias} if self.is_for_view else ():
             with suppress(Exception):
                 self._watched.add(connections[alias])
         for database in self._watched:
