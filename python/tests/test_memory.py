@@ -12,7 +12,7 @@ from tests.support.harness import MODE_PATHS, TIMEOUT, Database, Server, gunicor
 ROUNDS = 30
 
 # An older FastAPI keeps every exception of a `def` handler in a reference cycle, even without oncekey.
-THREADED_PATHS = ["/threaded"] if tuple(map(int, fastapi.__version__.split("."))) >= (0, 165) else []
+THREADED_PATHS = ["/threaded"] if [int(part) for part in fastapi.__version__.split(".")[:2]] >= [0, 165] else []
 
 
 @pytest.mark.parametrize(
