@@ -1,5 +1,6 @@
 """Requests leave nothing behind, and their bodies are freed without the garbage collector."""
 
+from contextlib import ExitStack
 from itertools import product
 
 import fastapi
@@ -9,7 +10,7 @@ import pytest
 from tests.apps.memory import BODY_SIZE
 from tests.support.harness import MODE_PATHS, TIMEOUT, Database, Server, gunicorn, unique, uvicorn
 
-ROUNDS = 30
+ROUNDS = 12
 
 # An older FastAPI keeps every exception of a `def` handler in a reference cycle, even without oncekey.
 THREADED_PATHS = ["/threaded"] if [int(part) for part in fastapi.__version__.split(".")[:2]] >= [0, 165] else []
@@ -45,8 +46,23 @@ def test_requests_on_one_connection_leave_nothing_behind(
         for _ in range(ROUNDS):
             send_round()
         after = client.get("/report").json()
-    # A busy server holds up to a dozen recent bodies, whereas a leak on any one path would keep one for each round.
-    assert after["bodies"] < ROUNDS
+    # The server may hold the latest bodies, whereas a leak on any one path would keep one for each round.
+    assert after["bodies"] < ROUNDS / 2
     # asyncio keeps about 100 cancelled timers, each with a request's two objects.
     assert after["requests"] < 250
     assert after["finalizers"] - before["finalizers"] < ROUNDS
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("path", [*MODE_PATHS, *THREADED_PATHS])
+def test_idle_connections_keep_no_bodies(database: Database, path: str) -> None:
+    """uvicorn keeps a copy of a request's context variables for as long as its connection is idle."""
+    command = [*uvicorn("memory_fastapi:app"), "--timeout-keep-alive", "600"]
+    with Server(database, command, {}, ready_path="/report") as server, ExitStack() as connections:
+        for _ in range(ROUNDS):
+            headers = {"Idempotency-Key": unique()}
+            for letter, status in [("a", 201), ("a", 201), ("b", 409)]:
+                client = httpx.Client(base_url=server.client.base_url, timeout=TIMEOUT, trust_env=False)
+                request = {"json": {"text": letter * BODY_SIZE}, "headers": headers, "params": {"ending": "201"}}
+                assert connections.enter_context(client).post(path, **request).status_code == status
+        assert server.client.get("/report").json()["bodies"] < ROUNDS / 2
