@@ -277,7 +277,7 @@ impl PostgresServer {
     }
 }
 
-/// Returns a data directory that `initdb` created once. Copying it is ten times faster than `initdb`.
+/// Returns a data directory that `initdb` created once. Copying it is faster than `initdb`.
 ///
 /// It is cached with the release's programs, so reinstalling them discards it.
 fn empty_cluster(release: Release) -> io::Result<PathBuf> {
