@@ -1,11 +1,15 @@
 //! Identifies the current user for the audit log.
 
+use rustix::process::{geteuid, getuid};
+
 use crate::config::Environment;
 
 /// Describes the user running this process. Includes the unverified `SUDO_USER`, if set.
 pub(crate) fn current_user(environment: &Environment) -> String {
-    let uid = rustix::process::getuid().as_raw();
-    let user = whoami::username().map_or_else(|_| format!("uid {uid}"), |name| format!("{name} (uid {uid})"));
+    let uid = getuid().as_raw();
+    // Omit the name in a setuid process. It would be that of the effective user, who did not run the command.
+    let name = whoami::username().ok().filter(|_| geteuid() == getuid());
+    let user = name.map_or_else(|| format!("uid {uid}"), |name| format!("{name} (uid {uid})"));
     match environment.get("SUDO_USER") {
         Ok(Some(sudo_user)) if !sudo_user.is_empty() && !sudo_user.contains('\0') => {
             format!("{user}, via sudo from {sudo_user}")
