@@ -39,9 +39,11 @@ assert "content-type" in before and "idempotency-key" not in before
 (warning,) = cors_warnings()
 assert not warning.is_serious()
 cure = {}
-exec(warning.hint.removeprefix("Set "), {}, cure)
+exec(warning.hint.partition("set:")[2], {}, cure)
 with override_settings(**cure):
     assert preflight("idempotency-key") == before | {"idempotency-key"}
+    response = Client().get("/missing", headers={"Origin": "https://shop.example"})
+    assert "Oncekey-Operation-Id" in response["Access-Control-Expose-Headers"]
     assert cors_warnings() == []
 """
     run_site(database, CORS | settings, script)
@@ -58,6 +60,10 @@ for settings, missing in [
     ({"CORS_ALLOW_HEADERS": ["x-idempotency-key"]}, "idempotency-key"),
     ({"CORS_ALLOW_HEADERS": []}, "idempotency-key"),
     ({"CORS_ALLOW_HEADERS": ["*"]}, None),
+    ({"CORS_ALLOW_HEADERS": None}, None),
+    ({"CORS_ALLOW_HEADERS": "idempotency-key"}, None),
+    ({"CORS_ALLOW_HEADERS": [("accept",), "idempotency-key"]}, None),
+    ({"CORS_EXPOSE_HEADERS": None}, None),
     ({"CORS_ALLOW_HEADERS": ["*"], "CORS_ALLOW_CREDENTIALS": True}, "idempotency-key"),
     ({"CORS_ALLOW_HEADERS": ["idempotency-key"], "ONCEKEY": own_header}, "x-request-key"),
     ({"CORS_ALLOW_HEADERS": ["x-request-key"], "ONCEKEY": own_header}, None),
