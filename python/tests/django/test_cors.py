@@ -61,7 +61,7 @@ for settings, missing in [
     ({"CORS_ALLOW_HEADERS": []}, "idempotency-key"),
     ({"CORS_ALLOW_HEADERS": ["*"]}, None),
     ({"CORS_ALLOW_HEADERS": None}, None),
-    ({"CORS_ALLOW_HEADERS": "idempotency-key"}, None),
+    ({"CORS_ALLOW_HEADERS": "*", "CORS_ALLOW_CREDENTIALS": True}, "idempotency-key"),
     ({"CORS_ALLOW_HEADERS": [("accept",), "idempotency-key"]}, None),
     ({"CORS_EXPOSE_HEADERS": None}, None),
     ({"CORS_ALLOW_HEADERS": ["*"], "CORS_ALLOW_CREDENTIALS": True}, "idempotency-key"),
