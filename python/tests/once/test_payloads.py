@@ -1,6 +1,7 @@
 """Which payloads `once` takes for the same message."""
 
 import json
+import math
 import uuid
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
@@ -25,6 +26,13 @@ NOON = datetime(2030, 1, 2, 12, tzinfo=timezone(timedelta(hours=2)))
 class Kind(Enum):
     HOLD = "hold"
     RELEASE = "release"
+
+
+class Credential(pydantic.BaseModel):
+    value: str
+
+    def get_secret_value(self) -> str:
+        return self.value
 
 
 class Hold(pydantic.BaseModel):
@@ -142,6 +150,8 @@ def test_each_value_of_a_repeated_field_is_compared(database: Database, other: s
         # A default differs in each process, or cannot be compared.
         (event(sent_at=NOON), event(sent_at=NOON + timedelta(seconds=1))),
         (event(folder=Path("invoices")), event(folder=Path("invoices"))),
+        ([event(limit=math.inf), {"a": 1, "b": 2}], [event(limit=math.inf), {"b": 2, "a": 1}]),
+        (Credential(value="a"), "a"),
     ],
 )
 def test_equal_message_is_a_duplicate(database: Database, first: object, duplicate: object) -> None:
