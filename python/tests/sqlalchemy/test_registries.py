@@ -6,6 +6,7 @@ import threading
 from collections.abc import AsyncIterator, Iterator
 from contextvars import ContextVar
 from typing import Annotated, Any
+from unittest.mock import create_autospec
 
 import greenlet
 import pytest
@@ -100,3 +101,14 @@ def test_session_from_an_override_is_accepted(shop: Shop, is_nested: bool) -> No
 def test_at_most_once_route_accepts_a_thread_local_session(shop: Shop) -> None:
     serve(shop, from_registry(scoped_session(shop.sessions)), shop.idempotency.at_most_once())
     assert ([shop.post().status_code for _ in range(2)], shop.orders()) == ([200, 200], [1])
+
+
+def test_registry_leaves_its_sessions_unchanged(shop: Shop) -> None:
+    registry = scoped_session(shop.sessions)
+    assert registry().info == {}
+    registry.remove()
+
+    mock = create_autospec(Session, instance=True)
+    registry.registry.set(mock)
+    registry.add("order")
+    assert mock.add.call_count == 1
