@@ -5,14 +5,12 @@ from contextlib import suppress
 from contextvars import Context
 from threading import current_thread
 from typing import Any
-from weakref import WeakKeyDictionary
 
 from sqlalchemy.orm import Session
 from sqlalchemy.util import ScopedRegistry, ThreadLocalRegistry
 
-# Has an entry for each session that a registry has handed out. A mark in `Session.info` would be visible to the
-# application, and would fail on a test's mock.
-is_thread_local: WeakKeyDictionary[Session, bool] = WeakKeyDictionary()
+# A key of `Session.info`, which is set once a registry has handed the session out.
+IS_THREAD_LOCAL = "oncekey.is_thread_local"
 
 
 def _is_keyed_by_thread(registry: Any) -> bool:
@@ -34,8 +32,8 @@ def _mark_sessions(registry_class: Any) -> None:
 
     def look_up_and_mark(registry: Any) -> Any:
         found = look_up(registry)
-        if isinstance(found, Session) and found not in is_thread_local:
-            is_thread_local[found] = _is_keyed_by_thread(registry)
+        if isinstance(found, Session) and IS_THREAD_LOCAL not in found.info:
+            found.info[IS_THREAD_LOCAL] = _is_keyed_by_thread(registry)
         return found
 
     registry_class.__call__ = look_up_and_mark

@@ -151,6 +151,7 @@ def test_each_value_of_a_repeated_field_is_compared(database: Database, other: s
         (event(sent_at=NOON), event(sent_at=NOON + timedelta(seconds=1))),
         (event(folder=Path("invoices")), event(folder=Path("invoices"))),
         ([event(limit=math.inf), {"a": 1, "b": 2}], [event(limit=math.inf), {"b": 2, "a": 1}]),
+        ([event(limits=(0, math.inf)), {"a": 1, "b": 2}], [event(limits=(0, math.inf)), {"b": 2, "a": 1}]),
         (Credential(value="a"), "a"),
     ],
 )
