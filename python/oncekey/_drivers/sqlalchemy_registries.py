@@ -9,8 +9,9 @@ from typing import Any
 from sqlalchemy.orm import Session
 from sqlalchemy.util import ScopedRegistry, ThreadLocalRegistry
 
-# A key of `Session.info`, which is set once a registry has handed the session out.
-IS_THREAD_LOCAL = "oncekey.is_thread_local"
+# An attribute of a session, which is set once a registry has handed the session out. A key of `Session.info` would be
+# visible to the application, and would fail on a test's mock.
+IS_THREAD_LOCAL = "_oncekey_is_thread_local"
 
 
 def _is_keyed_by_thread(registry: Any) -> bool:
@@ -32,8 +33,8 @@ def _mark_sessions(registry_class: Any) -> None:
 
     def look_up_and_mark(registry: Any) -> Any:
         found = look_up(registry)
-        if isinstance(found, Session) and IS_THREAD_LOCAL not in found.info:
-            found.info[IS_THREAD_LOCAL] = _is_keyed_by_thread(registry)
+        if isinstance(found, Session) and IS_THREAD_LOCAL not in vars(found):
+            vars(found)[IS_THREAD_LOCAL] = _is_keyed_by_thread(registry)
         return found
 
     registry_class.__call__ = look_up_and_mark

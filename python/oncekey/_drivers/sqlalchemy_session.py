@@ -50,7 +50,7 @@ class OrmSession(SqlalchemyConnection):
         super().__init__(native)
         self._session: Session = native.sync_session if self.is_async else native
         self.callbacks = Callbacks(self._session)
-        self.is_thread_local = self._session.info.get(IS_THREAD_LOCAL, False)
+        self.is_thread_local = vars(self._session).get(IS_THREAD_LOCAL, False)
 
     def _connection(self) -> sqlalchemy.Connection:
         earlier = connections_of(self._session) if self._is_unused else None

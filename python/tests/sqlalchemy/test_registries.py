@@ -108,6 +108,11 @@ def test_registry_leaves_its_sessions_unchanged(shop: Shop) -> None:
     assert registry().info == {}
     registry.remove()
 
+    class Unhashable(Session):
+        __hash__ = None
+
+    assert scoped_session(Unhashable)().info == {}
+
     mock = create_autospec(Session, instance=True)
     registry.registry.set(mock)
     registry.add("order")
