@@ -64,7 +64,9 @@ def test_resumable_route_has_its_own_rules(database: Database, engine: Engine) -
 
 def test_url_that_the_driver_refuses_is_reported_at_startup(caplog: pytest.LogCaptureFixture) -> None:
     with TestClient(protect("postgresql://localhost/shop?ssl=maybe", unique)):
-        assert [(record.levelname, "check the URL" in record.message) for record in caplog.records] == [("ERROR", True)]
+        # Look only at errors. The background work cannot connect either, and may already have logged its warnings.
+        (error,) = (record.message for record in caplog.records if record.levelname == "ERROR")
+    assert "check the URL" in error
 
 
 @pytest.mark.parametrize("how", ["override", "option"])
