@@ -14,8 +14,9 @@ from typing import Any
 
 import httpx
 import pytest
-from fastapi import Depends, FastAPI, HTTPException
+from fastapi import Depends, FastAPI, HTTPException, Request, Response
 from fastapi.testclient import TestClient
+from sqlalchemy import create_engine, text
 
 from oncekey.fastapi import Idempotency
 from tests.support.harness import (
@@ -32,6 +33,7 @@ from tests.support.harness import (
 )
 from tests.support.jobs import running
 from tests.support.processes import CREATE_WALLET, run, start_site
+from tests.support.transactional_route import Db, get_db
 
 pytestmark = pytest.mark.addons
 
@@ -310,6 +312,31 @@ def test_generated_client_raises_for_a_status_that_the_application_has_not_decla
             client = Client("", raise_on_unexpected_status=True).set_httpx_client(transport)
             with pytest.raises(errors.UnexpectedStatus, match=f"status code: {status}"):
                 place_order(client=client, idempotency_key="key")
+
+
+@pytest.mark.parametrize("is_transactional", [True, False])
+@pytest.mark.parametrize("status", [201, 402, 409, 423])
+def test_slowapis_headers_repeat_no_write(database: Database, is_transactional: bool, status: int) -> None:
+    from slowapi import Limiter
+
+    engine, key = create_engine(database.url("postgresql+psycopg")), unique()
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "alice")
+    app.state.engine = engine
+    idempotency.init_app(app)
+    protection = idempotency.transactional(get_db) if is_transactional else idempotency.at_most_once()
+
+    @app.post("/", dependencies=[Depends(protection)])
+    @Limiter(key_func=lambda: "alice", headers_enabled=True).limit("100/minute")
+    def order(request: Request, db: Db) -> Response:
+        db.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, 'a')"), {"tag": key})
+        return Response(status_code=status)
+
+    with TestClient(app) as client:
+        responses = [client.post("/", headers={"Idempotency-Key": key}) for _ in range(3)]
+    engine.dispose()
+    assert all(each.status_code == status and "retry-after" in each.headers for each in responses)
+    assert is_replay(responses[-1]) == (not is_transactional or status not in (409, 423))
+    assert database.entries(key) == ([] if is_transactional and status >= 400 else ["a"])
 
 
 def test_alembic_utils_drops_nothing_of_oncekeys(database: Database) -> None:

@@ -231,6 +231,17 @@ def test_reference_says_what_follows_a_transient_error() -> None:
                 assert results == {text}, (label, column, facts)
 
 
+def test_reference_says_what_follows_a_busy_resource() -> None:
+    cells = documented("A busy resource")
+    assert {COLUMNS[column] for _, column, _ in cells} == set(COLUMNS.values())
+    for label, column, text in cells:
+        for phrase in [phrase for phrase in WRITES if phrase in label] or WRITES:
+            for facts in WRITES[phrase]:
+                found = decisions(f"{label}, with `Retry-After`", column, **facts)
+                results = {"Replay" if each.outcome == "completed" else "Runs" for each in found}
+                assert results == {text}, (label, column, facts)
+
+
 @pytest.mark.parametrize(("status", "outcome"), [(409, "completed"), (500, "completed"), (503, "released")])
 def test_only_a_503_is_transient_without_a_database_error(status: int, outcome: str) -> None:
     decision = decide("`atomic_requests` mode", Response(status, [], b""), Ending.RETURNED, has_writes=False)
@@ -238,7 +249,7 @@ def test_only_a_503_is_transient_without_a_database_error(status: int, outcome: 
 
 
 def test_transient_error_does_not_free_the_claim_of_a_gateway() -> None:
-    settings, response = replace(Settings(), mode=Mode.TRANSACTIONAL, gateway=True), Response(409, [], b"")
+    settings, response = replace(Settings(), mode=Mode.TRANSACTIONAL, gateway=True), response_for("Retry-After", 409)
     assert settle(settings, response, None, Ending.RAISED, had_transient_error=True).outcome == "completed"
 
 

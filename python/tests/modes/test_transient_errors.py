@@ -124,6 +124,30 @@ def test_retry_runs_after_a_read_elsewhere(route: Route) -> None:
     assert route.database.record(key) is None
 
 
+@pytest.mark.parametrize("ending", ["raise 423", "return 409"])
+def test_retry_succeeds_once_a_busy_resource_is_free(route: Route, ending: str) -> None:
+    key, slot = unique(), unique()
+    route.database.execute("INSERT INTO taken VALUES (%s)", slot)
+    check = f"sql SELECT 1 / (1 - count(*)) FROM taken WHERE name = '{slot}'"
+    steps = f"header Retry-After:1, on-error {ending}, {check}, insert a"
+    assert route.post(key, steps).status_code == int(ending[-3:])
+    route.database.execute("DELETE FROM taken WHERE name = %s", slot)
+    assert (route.post(key, steps).status_code, route.database.entries(key)) == (201, ["a"])
+
+
+@pytest.mark.parametrize("path", DJANGO_PATHS)
+@pytest.mark.parametrize(
+    ("steps", "entries"), [("insert lockout", ["lockout"]), ("task", ["task saw 0"]), ("sql SELECT 1", [])]
+)
+def test_django_records_a_busy_response_only_if_writes_survive(
+    django: Server, path: str, steps: str, entries: list[str]
+) -> None:
+    key, steps = unique(), f"{steps}, header Retry-After:1, return 423"
+    first, retry = django.post(path, key, steps), django.post(path, key, steps)
+    assert (first.status_code, retry.status_code, is_replay(retry)) == (423, 423, bool(entries))
+    assert django.database.entries(key) == entries
+
+
 def test_declared_outcome_is_recorded(route: Route) -> None:
     key, steps = unique(), "header Oncekey-Outcome:completed, on-error return 409, deadlock"
     first, retry = route.post(key, steps), route.post(key, steps)
