@@ -5,6 +5,7 @@ mod applications;
 mod clients;
 mod deployments;
 pub(crate) mod docs;
+mod exceptions;
 mod forms;
 mod guides;
 mod ingress;

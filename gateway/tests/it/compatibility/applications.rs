@@ -22,6 +22,8 @@ use super::PROGRAMS;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Framework {
     FastApi,
+    /// Like `FastApi`, with the route `/broken`, which raises an exception.
+    FailingFastApi,
     Django,
     Express,
     Mcp,
@@ -33,7 +35,7 @@ impl Framework {
 
     pub(super) fn name_and_packages(self) -> (&'static str, &'static [&'static str]) {
         match self {
-            Self::FastApi => ("FastAPI", &["pypi:fastapi", "pypi:uvicorn"]),
+            Self::FastApi | Self::FailingFastApi => ("FastAPI", &["pypi:fastapi", "pypi:uvicorn"]),
             Self::Django => ("Django", &["pypi:Django", "pypi:gunicorn"]),
             Self::Express => ("Express", &["npm:express"]),
             Self::Mcp => ("MCP SDKs", &["pypi:mcp", "npm:@modelcontextprotocol/client"]),
@@ -44,6 +46,7 @@ impl Framework {
         let python = || Command::new(python().expect("Python is installed"));
         let (mut command, arguments) = match self {
             Self::FastApi => (python(), format!("-B -m uvicorn fastapi_app:app --port {port}")),
+            Self::FailingFastApi => (python(), format!("-B -m uvicorn failing_app:app --port {port}")),
             Self::Mcp => (python(), format!("-B -m uvicorn mcp_app:app --port {port}")),
             Self::Django => {
                 let options = "--threads 8 --no-control-socket";

@@ -18,7 +18,7 @@ use super::http2;
 use super::negotiate::{IoStream, NegotiatedVersion, Negotiator};
 use super::options::{Endpoint, HttpVersion, KeepAlive, UpstreamOptions};
 use super::pool::Sender;
-use super::socket::{CloseCheck, Socket};
+use super::socket::{Socket, SocketControl};
 
 /// hyper's buffer limit per direction, in bytes. It also limits response heads, but only approximately:
 /// a head up to this size is always accepted, and one of twice this size is always rejected. The
@@ -35,15 +35,15 @@ pub(super) enum Address {
 }
 
 impl Address {
-    async fn connect(&self, close_check: CloseCheck) -> io::Result<Box<dyn IoStream>> {
+    async fn connect(&self, control: Arc<SocketControl>) -> io::Result<Box<dyn IoStream>> {
         match self {
             Self::Tcp(address) => {
                 let stream = TcpStream::connect(address).await?;
                 // Nagle's algorithm would delay small requests.
                 let _ = stream.set_nodelay(true);
-                Ok(Box::new(Socket::new(stream, close_check)))
+                Ok(Box::new(Socket::new(stream, control)))
             }
-            Self::Unix(path) => Ok(Box::new(Socket::new(UnixStream::connect(path).await?, close_check))),
+            Self::Unix(path) => Ok(Box::new(Socket::new(UnixStream::connect(path).await?, control))),
         }
     }
 }
@@ -102,26 +102,26 @@ impl Connector {
         deadline: Instant,
         allowed_versions: HttpVersion,
     ) -> Result<NewConnection, NotExecuted> {
-        let close_check = CloseCheck::default();
-        let stream = timeout_at(deadline, self.address.connect(close_check.clone()))
+        let control = Arc::new(SocketControl::default());
+        let stream = timeout_at(deadline, self.address.connect(Arc::clone(&control)))
             .await
             .unwrap_or_else(|elapsed| Err(elapsed.into()))
             .map_err(|error| {
                 NotExecuted::because(format!("cannot connect to the upstream: {}: {error}", self.address))
             })?;
         let timed_out = |_| NotExecuted::because("the upstream accepted the connection but the handshake timed out");
-        timeout_at(deadline, self.handshake(stream, close_check, allowed_versions)).await.map_err(timed_out)?
+        timeout_at(deadline, self.handshake(stream, control, allowed_versions)).await.map_err(timed_out)?
     }
 
     async fn handshake(
         &self,
         stream: Box<dyn IoStream>,
-        close_check: CloseCheck,
+        control: Arc<SocketControl>,
         allowed_versions: HttpVersion,
     ) -> Result<NewConnection, NotExecuted> {
         let (stream, version) = self.negotiator.negotiate(stream, &self.host, allowed_versions).await?;
         match version {
-            NegotiatedVersion::Http1 => self.handshake_http1(stream, close_check).await.map(NewConnection::Http1),
+            NegotiatedVersion::Http1 => self.handshake_http1(stream, control).await.map(NewConnection::Http1),
             NegotiatedVersion::Http2 => {
                 let clock = Arc::clone(&self.clock);
                 http2::Connection::open(stream, clock, self.keep_alive, &self.tasks).await.map(NewConnection::Http2)
@@ -129,7 +129,11 @@ impl Connector {
         }
     }
 
-    async fn handshake_http1(&self, stream: Box<dyn IoStream>, close_check: CloseCheck) -> Result<Sender, NotExecuted> {
+    async fn handshake_http1(
+        &self,
+        stream: Box<dyn IoStream>,
+        control: Arc<SocketControl>,
+    ) -> Result<Sender, NotExecuted> {
         let (requests, connection) = self
             .http
             .handshake(TokioIo::new(stream))
@@ -139,6 +143,6 @@ impl Connector {
             // A pending request receives the error. Errors on an idle connection do not matter.
             let _ = connection.with_upgrades().await;
         });
-        Ok(Sender { requests, close_check, opened_at: self.clock.elapsed() })
+        Ok(Sender { requests, socket: control, opened_at: self.clock.elapsed() })
     }
 }

@@ -12,7 +12,7 @@ use oncekey_tower::RequestBody;
 use parking_lot::Mutex;
 use tokio_util::task::TaskTracker;
 
-use super::socket::CloseCheck;
+use super::socket::SocketControl;
 
 /// Connections are not reused beyond this age, or `idle_timeout` if that is longer. Behind a virtual IP
 /// address, a connection stays with one server. Without an age limit, a busy connection would keep
@@ -22,7 +22,7 @@ const MAX_AGE: Duration = Duration::from_secs(10);
 /// The sending half of a connection. Dropping it closes the connection after the current request.
 pub(super) struct Sender {
     pub(super) requests: SendRequest<RequestBody>,
-    pub(super) close_check: CloseCheck,
+    pub(super) socket: Arc<SocketControl>,
     pub(super) opened_at: Duration,
 }
 

@@ -6,29 +6,39 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use rustix::io::Errno;
+use rustix::net::sockopt::set_socket_linger;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Enough bytes for a TLS `close_notify` alert.
 const CLOSE_CHECK_BYTES: usize = 256;
 
-/// Makes the next read of a [`Socket`] ask the kernel whether the peer has closed it.
-///
-/// hyper reads before it writes a request, and returns the request unsent if the connection is closed.
-/// Tokio normally answers that read from its last poll for events, which is out of date on a busy
-/// gateway. hyper would then write to a closed connection, and a request that was safe to retry would
-/// end with an unknown outcome.
-#[derive(Clone, Default)]
-pub(super) struct CloseCheck(Arc<AtomicBool>);
+/// Instructs a [`Socket`] that hyper owns.
+#[derive(Default)]
+pub(super) struct SocketControl {
+    checks_for_close: AtomicBool,
+    resets_on_close: AtomicBool,
+}
 
-impl CloseCheck {
-    pub(super) fn schedule(&self) {
-        self.0.store(true, Ordering::Relaxed);
+impl SocketControl {
+    /// Makes the next read ask the kernel whether the peer has closed the socket.
+    ///
+    /// hyper reads before it writes a request, and returns the request unsent if the connection is closed.
+    /// Tokio normally answers that read from its last poll for events, which is out of date on a busy
+    /// gateway. hyper would then write to a closed connection, and a request that was safe to retry would
+    /// end with an unknown outcome.
+    pub(super) fn check_for_close(&self) {
+        self.checks_for_close.store(true, Ordering::Relaxed);
     }
 
-    fn take(&self) -> bool {
-        self.0.swap(false, Ordering::Relaxed)
+    /// Makes the socket free its local port as soon as hyper closes it.
+    ///
+    /// The port would otherwise stay in `TIME_WAIT` for a minute. A few hundred closes a second would then exhaust the
+    /// ports, and no request could reach this upstream.
+    pub(super) fn reset_on_close(&self) {
+        self.resets_on_close.store(true, Ordering::Relaxed);
     }
 }
 
@@ -39,7 +49,7 @@ impl CloseCheck {
 /// response first and the closed connection afterwards.
 pub(super) struct Socket<S> {
     stream: S,
-    close_check: CloseCheck,
+    control: Arc<SocketControl>,
     /// Whether a write consumed a reset, which the kernel reports only once.
     was_reset: bool,
     /// Whether the reader has reached the end. Writes then fail as usual, which ends a tunnel.
@@ -47,8 +57,8 @@ pub(super) struct Socket<S> {
 }
 
 impl<S> Socket<S> {
-    pub(super) fn new(stream: S, close_check: CloseCheck) -> Self {
-        Self { stream, close_check, was_reset: false, at_end: false }
+    pub(super) fn new(stream: S, control: Arc<SocketControl>) -> Self {
+        Self { stream, control, was_reset: false, at_end: false }
     }
 
     /// Reports `len` bytes as written if `error` means that the peer has closed the connection.
@@ -70,7 +80,7 @@ impl<S: AsyncRead + AsFd + Unpin> AsyncRead for Socket<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let capacity = buf.remaining();
         if Pin::new(&mut self.stream).poll_read(cx, buf)?.is_pending() {
-            if !self.close_check.take() {
+            if !self.control.checks_for_close.swap(false, Ordering::Relaxed) {
                 return Poll::Pending;
             }
             match rustix::io::read(&self.stream, buf.initialize_unfilled_to(capacity.min(CLOSE_CHECK_BYTES))) {
@@ -89,7 +99,7 @@ impl<S: AsyncRead + AsFd + Unpin> AsyncRead for Socket<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Socket<S> {
+impl<S: AsyncWrite + AsFd + Unpin> AsyncWrite for Socket<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let result = ready!(Pin::new(&mut self.stream).poll_write(cx, buf));
         Poll::Ready(result.or_else(|error| self.discard_if_closed(error, buf.len())))
@@ -113,6 +123,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Socket<S> {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if self.control.resets_on_close.load(Ordering::Relaxed) {
+            set_socket_linger(&self.stream, Some(Duration::ZERO))?;
+        }
         Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }

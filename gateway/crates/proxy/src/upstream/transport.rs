@@ -216,7 +216,7 @@ impl Transport {
                 // Writing to a connection that the upstream has just closed would leave the outcome
                 // unknown, so have the socket check for a close first.
                 if let ReadyConnection::Http1(sender) = &connection {
-                    sender.close_check.schedule();
+                    sender.socket.check_for_close();
                 }
             }
             match self.send_once(connection, request).await {

@@ -116,6 +116,32 @@ async fn status_204_with_declared_body_closes_connection() {
 }
 
 #[tokio::test]
+async fn only_status_500_closes_connection() {
+    for (status, expected) in [(500, 4), (429, 1), (502, 1), (503, 1)] {
+        let response: &'static str = format!("HTTP/1.1 {status} Error\r\nContent-Length: 2\r\n\r\nno").leak();
+        let (address, connections) = count_connections(move |peer| peer.respond_to_all(response)).await;
+        let fixture = Fixture::new(address);
+        for _ in 0..2 {
+            assert_eq!(body_of(fixture.send_keyed()).await.unwrap(), "no");
+            assert_eq!(body_of(fixture.send(bodyless_request(Method::GET))).await.unwrap(), "no");
+        }
+        assert_eq!(connections.load(Ordering::Relaxed), expected, "{status}");
+    }
+}
+
+/// Only a reset keeps the gateway's port out of `TIME_WAIT`.
+#[tokio::test]
+async fn connection_is_reset_after_the_whole_body_of_a_500() {
+    let (mut peer, pending) = start_keyed_over_http1().await;
+    peer.send("HTTP/1.1 500 Error\r\nContent-Length: 4\r\n\r\nha").await;
+    let response = pending.await.unwrap();
+    peer.send("lf").await;
+    assert_eq!(read_body(response).await.unwrap(), "half");
+    let stream = peer.into_stream();
+    wait_for(|| stream.take_error().unwrap().is_some()).await;
+}
+
+#[tokio::test]
 async fn expired_idle_connection_is_not_reused() {
     let (address, connections) = count_connections(|peer| peer.respond_to_all(OK)).await;
     let fixture = Fixture::new(address);

@@ -1,0 +1,25 @@
+//! An exception in one request must not cost another request its outcome (protocol rule E12).
+
+use oncekey_testkit::{TestRequest, free_address};
+
+use super::applications::{Application, Framework, stop};
+use crate::gateway::harness::{Gateway, order};
+
+#[tokio::test]
+#[ignore = "runs third-party software"]
+async fn order_after_an_exception_under_uvicorn_is_placed() {
+    let (application, address) = (Application::new(Framework::FailingFastApi), free_address().expect("allocate port"));
+    let uvicorn = application.start_replica(address).await;
+    let gateway = Gateway::start(&format!("http://{address}"), "").await;
+    for round in 0..3 {
+        let with_key = TestRequest::post("/broken").header("x-account-id", "acc-2");
+        let with_key = with_key.header("idempotency-key", &format!("broken-{round}"));
+        for (number, broken) in [TestRequest::get("/broken"), with_key].iter().enumerate() {
+            assert_eq!(gateway.send(broken).await.status, 500);
+            let key = format!("order-{round}-{number}");
+            let response = gateway.send(&order(&key)).await;
+            assert_eq!((response.status.as_u16(), application.executions(&key)), (200, 1), "{response:?}");
+        }
+    }
+    stop(uvicorn).await;
+}
