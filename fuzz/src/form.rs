@@ -1,10 +1,10 @@
 //! URL-encoded forms, whose parser also reads queries. The input is a body.
 
 use http::HeaderValue;
-use oncekey_core::{Key, KeyError, Recipe};
+use oncekey_core::{KeyError, Recipe};
 use percent_encoding::percent_decode;
 
-use crate::sample::{Sample, neighbor};
+use crate::sample::{Sample, key_for, neighbor};
 
 type Pair = (Vec<u8>, Vec<u8>);
 
@@ -25,10 +25,11 @@ pub(crate) fn check(input: &[u8]) {
     let remaining: Vec<_> = pairs.iter().filter(|(name, _)| name != b"k").cloned().collect();
     assert_eq!(request.fingerprint(&ignoring).digest(), sample(&encode(&remaining)).fingerprint(&recipe).digest());
 
-    let values: Vec<_> = form_urlencoded::parse(input).filter(|(name, _)| name == "k").collect();
+    let values: Vec<_> = pairs.iter().filter(|(name, _)| name == b"k").collect();
+    assert_eq!(values.len(), form_urlencoded::parse(input).filter(|(name, _)| name == "k").count());
     let expected = match values.as_slice() {
         [] => Ok(None),
-        [(_, value)] => Key::from_decoded(value).map(Some),
+        [(_, value)] => key_for(value).map(Some),
         _ => Err(KeyError::Repeated),
     };
     assert_eq!(request.key("form:k"), expected);

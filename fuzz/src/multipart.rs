@@ -7,9 +7,9 @@ use bytes::Bytes;
 use futures_util::{FutureExt as _, stream};
 use http::HeaderValue;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use oncekey_core::{Key, Recipe};
+use oncekey_core::Recipe;
 
-use crate::sample::{Sample, neighbor, split_line};
+use crate::sample::{Sample, key_for, neighbor, split_line};
 
 const OTHER_BOUNDARY: &str = "another-boundary";
 
@@ -43,7 +43,7 @@ pub(crate) fn check(input: &[u8]) {
         assert_eq!(summarize(&parts), summarize(&other_parts), "different forms match: {}", other.escape_ascii());
     }
     if let Ok(Some(key)) = key {
-        let is_key = |part: &Part| Key::from_decoded(&String::from_utf8_lossy(&part.content)).as_ref() == Ok(&key);
+        let is_key = |part: &Part| key_for(&part.content).as_ref() == Ok(&key);
         assert!(parts.iter().any(is_key), "the key is not the content of a part");
     }
 }

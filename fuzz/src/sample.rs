@@ -3,7 +3,7 @@
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Method};
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
-use oncekey_core::{Fingerprint, Key, KeyError, KeyFormat, KeySource, Recipe};
+use oncekey_core::{Fingerprint, Key, KeyError, KeyFormat, KeySource, Recipe, Scope};
 
 /// A `POST /` with a body.
 pub(crate) struct Sample<'a> {
@@ -42,6 +42,15 @@ impl<'a> Sample<'a> {
         assert_eq!(differences.is_empty(), is_match, "the differences contradict the fingerprints: {differences:?}");
         is_match
     }
+}
+
+/// Returns the key for a value in the query or body, according to protocol rule K10.
+pub(crate) fn key_for(value: &[u8]) -> Result<Key, KeyError> {
+    let text = str::from_utf8(value).map_err(|_| KeyError::InvalidCharacter)?;
+    if text.chars().all(char::is_whitespace) {
+        return Err(KeyError::Empty);
+    }
+    Key::from_decoded(text).or_else(|_| Key::from_decoded(&format!("sha256:text:{}", Scope::digest(value))))
 }
 
 /// Returns `input` with one byte inserted, removed or changed. The edit depends only on the input.

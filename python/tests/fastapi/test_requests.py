@@ -115,6 +115,13 @@ def test_form_can_carry_the_key_and_its_cookie_can_be_replayed(engine: Engine, m
     assert (is_replay(retry), retry.headers["set-cookie"]) == (True, first.headers["set-cookie"])
 
 
+@pytest.mark.parametrize("text", ["2026-01-02 03:04:05", "Zürich", pytest.param("k" * 300, id="long")])
+def test_any_text_in_the_body_is_a_key(database: Database, engine: Engine, mode: str, text: str) -> None:
+    """K10."""
+    first, retry = send_twice(protect(engine, create_order, mode, key_from=["json:/id"]), json={"id": text})
+    assert (first.status_code, is_replay(retry), database.entries("key")) == (200, True, ["order"])
+
+
 def test_null_in_a_json_body_is_no_key(database: Database, engine: Engine, mode: str) -> None:
     """K10. Pydantic sends an optional field that is not set as `null`."""
 

@@ -149,6 +149,9 @@ async fn key_can_come_from_a_form_or_a_json_field() {
     assert_eq!(echo(&form, FORM, "key=a&item=tea&csrf=2").await, "200 replay");
     assert_eq!(echo(&form, FORM, "key=a&item=jam&csrf=2").await, "409 key-reused");
     assert_eq!(echo(&form, FORM, "item=tea").await, "400 key-missing");
+    for expected in ["200", "200 replay"] {
+        assert_eq!(echo(&form, FORM, "key=Z%C3%BCrich+1").await, expected);
+    }
 
     // A list from a configuration file is not an array of literals.
     let sources: Vec<String> = vec!["json:/id".to_owned()];

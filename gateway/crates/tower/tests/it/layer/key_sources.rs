@@ -36,6 +36,17 @@ async fn key_in_body_executes_once() {
     assert_eq!(harness.runs(), 1);
 }
 
+#[tokio::test]
+async fn any_text_in_the_body_is_a_key() {
+    let harness = Setup::with_route(keyed_by("json:/id")).start(Upstream::counting()).await;
+    for id in ["2026-01-02 03:04:05", "Zürich", "Zurich", &"k".repeat(300)] {
+        let body = format!(r#"{{"id":"{id}"}}"#);
+        assert!(!replayed(&harness.send(event(body.clone())).await));
+        assert!(replayed(&harness.send(event(body)).await));
+    }
+    assert_eq!(harness.runs(), 4);
+}
+
 #[tokio::test(start_paused = true)]
 async fn request_with_only_the_other_part_of_a_composite_key_has_no_key() {
     let sources = ["header:X-Organization", "header:Idempotency-Key"].map(|source| source.parse().unwrap());
