@@ -14,6 +14,8 @@ pub(crate) enum Milestone {
     SuccessChecked,
     /// The log has said that a returned error rolls its writes back.
     RollbackReported,
+    /// The log has said that messages are kept for longer than `ttl`.
+    ShorterTtlReported,
 }
 
 type Entry = (Arc<str>, Option<Method>, Milestone);

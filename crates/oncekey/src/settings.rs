@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http::{HeaderName, StatusCode};
-use oncekey_core::policy::{MESSAGE_TTL, RecordingPolicy};
+use oncekey_core::policy::{RecordingPolicy, inherited_message_ttl};
 use oncekey_core::sql::Schema;
 use oncekey_core::{KeySource, Namespace, Recipe};
 
@@ -33,12 +33,23 @@ pub(crate) struct Settings {
     pub(crate) recording: RecordingPolicy,
     pub(crate) max_request_size: u64,
     pub(crate) isolation_level: Option<IsolationLevel>,
-    pub(crate) ttl: Duration,
-    pub(crate) message_ttl: Duration,
+    /// `None` unless the application has set it, like `message_ttl`.
+    pub(crate) ttl: Option<Duration>,
+    pub(crate) message_ttl: Option<Duration>,
     pub(crate) duplicate_wait: Duration,
     pub(crate) in_progress_status: StatusCode,
     pub(crate) idle_timeout: Duration,
     pub(crate) sweep_interval: Duration,
+}
+
+impl Settings {
+    pub(crate) fn request_lifetime(&self) -> Duration {
+        self.ttl.unwrap_or(Duration::from_hours(48))
+    }
+
+    pub(crate) fn message_lifetime(&self) -> Duration {
+        self.message_ttl.unwrap_or_else(|| inherited_message_ttl(self.request_lifetime()))
+    }
 }
 
 impl Default for Settings {
@@ -55,8 +66,8 @@ impl Default for Settings {
             recording,
             max_request_size: 1024 * 1024,
             isolation_level: None,
-            ttl: Duration::from_hours(48),
-            message_ttl: MESSAGE_TTL,
+            ttl: None,
+            message_ttl: None,
             duplicate_wait: Duration::from_secs(10),
             in_progress_status: StatusCode::CONFLICT,
             idle_timeout: Duration::from_mins(10),

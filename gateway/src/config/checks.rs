@@ -32,6 +32,7 @@ pub(super) fn check(config: &Config) -> Diagnostics {
         validator.section = Some(section);
         validator.check_transactional(route);
         validator.check_limits(route);
+        validator.check_ignored_ttl(section);
         validator.check_guarantee(route, built.route.get_policy());
         validator.check_scope(route);
         validator.check_header_conflicts(route);
@@ -251,6 +252,17 @@ impl Validator<'_> {
                 let message = "larger than `max_buffer_size`: a single body can exceed that memory limit";
                 self.warn(name, message);
             }
+        }
+    }
+
+    /// Warns if a webhook route ignores the `ttl` in `[defaults]`, which may be a limit on how long data is kept.
+    fn check_ignored_ttl(&mut self, section: &RouteSection) {
+        let defaults = &self.config.layers.defaults;
+        let is_ignored = *section.overrides.source("ttl") == ConfigSource::Profile(Profile::Webhook.name());
+        if is_ignored && defaults.is_set("ttl") {
+            let message = "does not apply to webhook routes, which keep an event for 45 days so that a late redelivery \
+                 is not handled again; give such a route its own `ttl` to choose that time";
+            self.report.warnings.push(Diagnostic::new(defaults.source("ttl"), Level::Defaults.qualify("ttl"), message));
         }
     }
 

@@ -9,7 +9,7 @@
 //! profile, and the built-in defaults. `apply` describes one exception.
 
 use oncekey_core::TitleCase;
-use oncekey_core::policy::StatusSet;
+use oncekey_core::policy::{StatusSet, inherited_message_ttl};
 use oncekey_core::problem::Profile;
 use oncekey_tower::Route;
 use oncekey_tower::policy::{OnUnknown, Policy};
@@ -69,14 +69,14 @@ fn status_list(statuses: &StatusSet) -> Value {
 }
 
 /// Returns `[defaults]` as the user wrote it, with the settings of `profile` in place of the built-in
-/// values, or of all values but `ttl` if `profile_wins`. A `ttl` may be a limit on how long data is kept.
+/// values, or of all values if `profile_wins`. Even then, a `ttl` can lengthen the time for which webhooks are kept.
 fn with_profile(written: &Layer, profile: Profile, profile_wins: bool) -> Layer {
     // A setting without a built-in value is left out, since a route with another profile could not unset it.
     let is_built_in = |name| written.contains(name) && !written.is_set(name);
+    let ttl = written.deserialize::<RouteSettings>().ttl.value;
+    let wins = |name| profile_wins && (name != "ttl" || inherited_message_ttl(ttl) != ttl);
     let mut layer = written.clone();
-    layer
-        .entries
-        .extend(profile_settings(profile).filter(|(name, _)| (profile_wins && *name != "ttl") || is_built_in(*name)));
+    layer.entries.extend(profile_settings(profile).filter(|(name, _)| wins(*name) || is_built_in(*name)));
     layer
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sqlx::PgPool;
 
-use crate::fixture::{Driver as _, Shop, post};
+use crate::fixture::{Driver as _, Log, Shop, post};
 use crate::steps::handle;
 
 /// Inserts an entry, and returns `result`.
@@ -118,16 +118,33 @@ async fn future_can_be_spawned() {
 }
 
 #[tokio::test]
-async fn message_is_remembered_for_45_days_unless_ttl_is_set() {
-    let shop = Shop::open().await;
+async fn ttl_only_lengthens_the_45_days_of_a_message() {
+    let (shop, log) = (Shop::open().await, Log::capture());
     let once = shop.once().await;
     consume(&once, "default", (), Ok(())).await.unwrap();
     // At this level, the key is claimed with another statement.
     let serializable = once.clone().isolation_level(oncekey::IsolationLevel::Serializable);
     consume(&serializable, "claimed", (), Ok(())).await.unwrap();
-    consume(&once.clone().ttl(Duration::from_hours(48)), "set", (), Ok(())).await.unwrap();
-    handle(&once, "alice", post("request", "tag\ninsert a")).await;
-    for (key, days) in [("default", 45), ("claimed", 45), ("set", 2), ("request", 2)] {
+    consume(&once.clone().ttl(Duration::from_hours(90 * 24)), "longer", (), Ok(())).await.unwrap();
+    let shorter = once.clone().ttl(Duration::from_hours(72));
+    handle(&shorter, "alice", post("request", "tag\ninsert a")).await;
+    let (day, year) = (Duration::from_hours(24), Duration::from_hours(365 * 24));
+    consume(&shorter.clone().message_ttl(day), "own", (), Ok(())).await.unwrap();
+    consume(&once.clone().message_ttl(day).ttl(year), "own-first", (), Ok(())).await.unwrap();
+    assert_eq!(log.count("message_ttl"), 0);
+    for _ in 0..2 {
+        consume(&shorter, "shorter", (), Ok(())).await.unwrap();
+    }
+    assert_eq!(log.count("message_ttl"), 1);
+    for (key, days) in [
+        ("default", 45),
+        ("claimed", 45),
+        ("longer", 90),
+        ("shorter", 45),
+        ("own", 1),
+        ("own-first", 1),
+        ("request", 3),
+    ] {
         let lifetime = "round(extract(epoch FROM expires_at - now()) / 3600)";
         let rows = format!("oncekey.idempotency_keys WHERE idempotency_key = '{key}' AND {lifetime} = {days} * 24");
         assert_eq!(shop.count(&rows).await, 1, "{key}");

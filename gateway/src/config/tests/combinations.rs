@@ -253,6 +253,16 @@ fn webhook_route_may_outlast_redeliveries_without_a_warning() {
 }
 
 #[test]
+fn webhook_route_reports_that_it_ignores_a_shorter_ttl() {
+    let file = |ttl: &str| format!("defaults.ttl = '{ttl}'\n[[route]]\npath = '/hook'\nprofile = 'webhook'\n");
+    let two_routes = warnings(&(file("72h") + "[[route]]\npath = '/other'\nprofile = 'webhook'"));
+    assert_eq!(two_routes.matches("defaults.ttl: does not apply to webhook routes").count(), 1, "{two_routes}");
+    for text in [file("72h") + "ttl = '45d'", file("45d"), file("72h") + "ttl = '72h'"] {
+        assert_eq!(warnings(&text), "", "{text}");
+    }
+}
+
+#[test]
 fn inherited_warning_is_reported_once() {
     let text = r#"
         [defaults]

@@ -63,12 +63,16 @@ fn invalid_settings_name_the_line_and_allowed_values() {
 }
 
 #[test]
-fn webhook_is_remembered_for_45_days_unless_ttl_is_set() {
+fn only_a_webhook_s_own_ttl_shortens_its_45_days() {
     for (text, days) in [
         ("profile = 'webhook'", 45),
         ("[[route]]\nprofile = 'webhook'", 45),
         ("[[route]]\nprofile = 'webhook'\nttl = '2d'", 2),
-        ("defaults.ttl = '2d'\n[[route]]\nprofile = 'webhook'", 2),
+        ("defaults.ttl = '2d'\n[[route]]\nprofile = 'webhook'", 45),
+        ("defaults.ttl = '90d'\n[[route]]\nprofile = 'webhook'\nttl = '2d'", 2),
+        ("[defaults]\nprofile = 'webhook'\nttl = '2d'", 2),
+        ("profile = 'webhook'\ndefaults.ttl = '2d'\n[[route]]\nprofile = 'webhook'", 2),
+        ("defaults.ttl = '3d'\n[[route]]\nprofile = 'jsonrpc'", 3),
         ("defaults.ttl = '90d'\n[[route]]\nprofile = 'webhook'", 90),
         ("profile = 'webhook'\n[[route]]\nprofile = 'default'", 2),
     ] {

@@ -1039,6 +1039,16 @@ class OutsideTestCase(Requests, TransactionTestCase):
             _, retry, other = (self.post("/?key=a", name, key=None, token=self.token) for name in "aab")
         assert (is_replay(retry), other.get("Oncekey-Problem")) == (True, "key-reused")
 
+    def test_any_text_in_the_query_is_a_key(self) -> None:
+        protect = idempotent(mode="transactional", key_from=["query:key"], scope=lambda request: "alice")
+        with override_settings(ROOT_URLCONF=(path("", protect(issue_token)),)):
+            responses = [self.client.post(f"/?key=Z%C3%BCrich+{number}") for number in (1, 1, 2)]
+        assert [(each.status_code < 300, is_replay(each)) for each in responses] == [
+            (True, False),
+            (True, True),
+            (True, False),
+        ]
+
     def test_consumed_body_that_cannot_be_rebuilt_is_refused(self) -> None:
         """If it were compared as empty, a different request would get a replay."""
         protect = idempotent(mode="at_most_once", key_from=["query:key"], scope=lambda request: len(request.read()))
@@ -1174,13 +1184,22 @@ class OutsideTestCase(Requests, TransactionTestCase):
             self.check_retry("/transactional", "a", 201, ["a"])
         assert not connection.in_atomic_block
 
-    def test_message_is_remembered_for_45_days_unless_ttl_is_set(self) -> None:
-        lifetime = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE idempotency_key = %s"
-        for setting, days in [({}, 45), ({"TTL": timedelta(days=2)}, 2), ({"TTL": timedelta(days=90)}, 90)]:
+    def test_only_the_ttl_of_once_shortens_the_45_days_of_a_message(self) -> None:
+        def days_kept(setting: dict[str, timedelta], **options: Any) -> int:
+            key = uuid.uuid4().hex
+            lifetime = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE idempotency_key = %s"
             with override_settings(ONCEKEY={**ONCEKEY, **setting}), connection.cursor() as cursor:
-                oncekey.once(connection, lambda _: None, scope="lifetimes", key=days)
-                cursor.execute(lifetime, [str(days)])
-                assert round(cursor.fetchone()[0] / timedelta(days=1)) == days
+                oncekey.once(connection, lambda _: None, scope="lifetimes", key=key, **options)
+                cursor.execute(lifetime, [key])
+                return round(cursor.fetchone()[0] / timedelta(days=1))
+
+        short, long = {"TTL": timedelta(days=3)}, {"TTL": timedelta(days=90)}
+        with self.assertNoLogs("oncekey"):
+            assert [days_kept({}), days_kept(long)] == [45, 90]
+            assert [days_kept(setting, ttl=timedelta(days=1)) for setting in (short, long)] == [1, 1]
+        with self.assertLogs("oncekey") as log:
+            assert [days_kept(short), days_kept(short)] == [45, 45]
+        assert ["ignores the shorter" in line for line in log.output] == [True]
 
 
 class OnSqlite(SignedIn, TestCase):
