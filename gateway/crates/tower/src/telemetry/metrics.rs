@@ -1,11 +1,12 @@
 //! Per-route metrics. Each request is counted under exactly one route and outcome.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use http::Method;
 use metrics::{Counter, Histogram, counter, histogram};
-use oncekey_core::problem::Code;
+use oncekey_core::problem::{Code, Problem};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -117,9 +118,12 @@ impl ShadowOutcome {
 const MAX_EAGER_ROUTES: usize = 10;
 
 /// The metrics of one route.
+#[derive(Default)]
 pub(crate) struct RouteMetrics {
     route: String,
     series: OnceLock<Series>,
+    has_logged_missing_scope: AtomicBool,
+    has_logged_invalid_key: AtomicBool,
 }
 
 struct Series {
@@ -135,7 +139,7 @@ impl RouteMetrics {
     /// `rate()` sees an event only after a sample of zero, so series should exist before they count anything.
     /// With many routes, that holds only for the usual outcome and for the one that raises an alert at once.
     pub(crate) fn new(route: &Route, route_count: usize) -> Self {
-        let metrics = Self { route: route.name().to_owned(), series: OnceLock::new() };
+        let metrics = Self { route: route.name().to_owned(), ..Self::default() };
         if route_count <= MAX_EAGER_ROUTES {
             metrics.series();
         }
@@ -156,7 +160,7 @@ impl RouteMetrics {
             execution: Histogram::noop(),
             overhead: Histogram::noop(),
         };
-        Self { route: "-".to_owned(), series: series.into() }
+        Self { route: "-".to_owned(), series: series.into(), ..Self::default() }
     }
 
     fn series(&self) -> &Series {
@@ -183,8 +187,25 @@ impl RouteMetrics {
         increment(&self.series().shadow, outcome);
     }
 
-    pub(crate) fn record_problem(&self, code: Code) {
-        increment(&self.series().problems, code);
+    /// Counts a problem, and logs the route's first `scope-missing` and first `key-invalid`. Their sender may be unable
+    /// to change its requests, as a webhook's is, and would otherwise be rejected forever without anyone noticing.
+    pub(crate) fn record_problem(&self, Problem { code, detail, .. }: &Problem) {
+        increment(&self.series().problems, *code);
+        let has_logged = match code {
+            Code::ScopeMissing => &self.has_logged_missing_scope,
+            Code::KeyInvalid => &self.has_logged_invalid_key,
+            _ => return,
+        };
+        if !has_logged.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                code = code.as_str(),
+                route = self.route,
+                detail,
+                "rejected a request because of its key or scope; if the sender cannot change that, as with a webhook or \
+                 a login, give its path a route of its own; further such rejections on this route are only counted, in \
+                 oncekey_problems_total"
+            );
+        }
     }
 
     pub(crate) fn timers(&self) -> Arc<Timers> {

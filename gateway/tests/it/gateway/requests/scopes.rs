@@ -287,3 +287,24 @@ async fn application_s_own_tokens_identify_its_customers() {
     let found = gateway.admin_get("/api/v1/records?scope=ann").await.json();
     assert_eq!(found["records"].as_array().map(Vec::len), Some(1), "{found}");
 }
+
+#[tokio::test]
+async fn first_missing_scope_and_first_invalid_key_of_each_route_are_logged() {
+    let (_upstream, mut gateway) =
+        setup("[defaults]\nscope = ['authorization']\n[[route]]\npath = '/orders'\n[[route]]").await;
+    for path in ["/orders", "/hooks/gitlab/secret123", "/orders", "/other"] {
+        let anonymous = TestRequest::post(path).header("idempotency-key", "secret-key");
+        assert_eq!(gateway.send(&anonymous).await.problem(), Some("scope-missing"));
+        let invalid = TestRequest::post(path).header("idempotency-key", "secret key").header("authorization", "secret");
+        assert_eq!(gateway.send(&invalid).await.problem(), Some("key-invalid"));
+    }
+    gateway.terminate().await;
+    let log = gateway.process.stderr().wait_for_eof().await;
+    let entries = log.iter().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
+    let rejections = entries.filter(|entry| entry["code"].is_string());
+    let logged: Vec<_> = rejections.map(|entry| json!([entry["level"], entry["route"], entry["code"]])).collect();
+    let expected =
+        [("/orders", "scope-missing"), ("/orders", "key-invalid"), ("*", "scope-missing"), ("*", "key-invalid")];
+    assert_eq!(logged, expected.map(|(route, code)| json!(["WARN", route, code])));
+    assert!(!log.concat().contains("secret"), "{log:?}");
+}
