@@ -37,6 +37,7 @@ pub(crate) fn declare_route(route: &Arc<str>) {
     for code in [Code::KeyReused, Code::InProgress] {
         count_problems(route, code, 0);
     }
+    count_failed_attempts(route, 0);
     declare_outcomes(route);
 }
 
@@ -50,6 +51,10 @@ pub(crate) fn declare_outcomes(route: &Arc<str>) {
 
 pub(crate) fn count_problems(route: &Arc<str>, code: Code, count: u64) {
     report!(counter!("oncekey_problems_total", "route" => Arc::clone(route), "code" => code.as_str()).increment(count));
+}
+
+pub(crate) fn count_failed_attempts(route: &Arc<str>, count: u64) {
+    report!(counter!("oncekey_failed_attempts_total", "route" => Arc::clone(route)).increment(count));
 }
 
 /// Returns the `outcome` label of a request that gets a problem.

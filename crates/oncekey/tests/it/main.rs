@@ -8,6 +8,7 @@ mod compression;
 mod consumers;
 mod drivers;
 mod duplicates;
+mod failed_attempts;
 mod faults;
 mod fixture;
 mod guides;

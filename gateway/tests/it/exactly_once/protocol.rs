@@ -201,6 +201,8 @@ async fn repeated_failures_of_one_key_are_logged_and_counted() {
     let logged = fixture.wait_for_logs("repeated failure", 3, &["operation", "attempt", "status"]).await;
     assert_eq!(logged, [json!([id, 2, 500]), json!([id, 3, 502]), json!([id, 4, null])]);
     fixture.assert_count("repeated_failures", 3).await;
+    fixture.gateway.wait_for_metric(r#"oncekey_failed_attempts_total{route="/orders"} 5"#).await;
+    fixture.gateway.wait_for_metric(r#"oncekey_execution_duration_seconds_count{route="/orders"} 7"#).await;
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use oncekey_testkit::{Client, TestRequest, scratch_dir, wait_until};
 use serde_json::{Value, json};
 
+use super::prometheus::Prometheus;
 use super::promtool::test_rules;
 use super::{read_file, repo_path};
 use crate::exactly_once::application::Example;
@@ -88,4 +89,26 @@ async fn reused_keys_and_a_stuck_transaction_raise_their_alerts() {
     std::fs::write(folder.path().join("parameters.yml"), parameters).expect("write file");
     std::fs::write(folder.path().join("tests.yml"), tests.to_string()).expect("write file");
     test_rules(&[folder.path().join("tests.yml")]).unwrap_or_else(|output| panic!("{output}"));
+}
+
+#[tokio::test]
+#[ignore = "needs Prometheus"]
+async fn failing_route_starts_its_alert_only_once_most_attempts_have_failed() {
+    const ALERT: &str = "ALERTS{alertname='OncekeyRouteFailing', route='/orders'}";
+    let database = postgres_url().await;
+    let application = Example::Axum.start(&database).await;
+    let (client, prometheus) = (Client::new(application.address), Prometheus::scraping(application.address).await);
+    let status = async |key| client.call(&order("/orders", key)).await.expect("response").status;
+    for key in ["first", "second"] {
+        assert_eq!(status(key).await, 201);
+    }
+    Sql::connect(&database).await.execute("DROP TABLE orders").await;
+    for _ in 0..2 {
+        assert_eq!(status("third").await, 500);
+    }
+    prometheus.wait_for_series("oncekey:failed_attempts:increase10m == 2 and oncekey:attempts:increase10m == 4").await;
+    assert_eq!(prometheus.query(ALERT).await, []);
+    assert_eq!(status("third").await, 500);
+    // The alert is pending now. promtool's tests cover the five minutes until it fires.
+    prometheus.wait_for_series(ALERT).await;
 }

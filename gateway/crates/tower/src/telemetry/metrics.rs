@@ -10,7 +10,7 @@ use oncekey_core::problem::{Code, Problem};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::engine::Timers;
+use crate::engine::{Timers, failed_attempts};
 use crate::route::Route;
 use crate::telemetry::spans::RequestSpan;
 
@@ -137,7 +137,7 @@ struct Series {
 
 impl RouteMetrics {
     /// `rate()` sees an event only after a sample of zero, so series should exist before they count anything.
-    /// With many routes, that holds only for the usual outcome and for the one that raises an alert at once.
+    /// With many routes, that holds only for the usual outcome and for the counters that raise an alert at once.
     pub(crate) fn new(route: &Route, route_count: usize) -> Self {
         let metrics = Self { route: route.name().to_owned(), ..Self::default() };
         if route_count <= MAX_EAGER_ROUTES {
@@ -147,6 +147,7 @@ impl RouteMetrics {
         for outcome in std::iter::once(usual).chain(route.policy.fail_open.then_some(OutcomeLabel::FailOpen.label())) {
             request_counter(route.name(), outcome).increment(0);
         }
+        failed_attempts(route.name()).increment(0);
         metrics
     }
 
