@@ -1,4 +1,6 @@
-//! The extractor for axum 0.8.
+//! The extractor and the middleware for axum 0.8.
+
+mod disconnect;
 
 use std::fmt;
 use std::ops::Deref;
@@ -19,6 +21,8 @@ use crate::once::Once;
 use crate::reply::{FrameworkResponse, Reply};
 use crate::request::Request;
 use crate::scope::{self, Scope};
+
+pub use disconnect::finish_after_disconnect;
 
 /// An extractor for a request that must take effect once for each `Idempotency-Key`.
 ///
@@ -62,8 +66,8 @@ impl<T> Idempotent<T> {
     ///
     /// # Cancel safety
     ///
-    /// axum drops a handler's future if the client disconnects. That rolls back the transaction and frees the key,
-    /// unless `COMMIT` has already been sent. A retry is safe either way.
+    /// Without [`finish_after_disconnect`], axum drops a handler's future if the client disconnects. That logs a warning,
+    /// rolls back the transaction and frees the key, unless `COMMIT` has already been sent. A retry is safe either way.
     pub async fn run<D: Database, R: IntoResponse, E: IntoResponse>(
         self,
         once: &Once<D>,
@@ -134,9 +138,9 @@ impl<T> Idempotent<T> {
     ///
     /// # Cancel safety
     ///
-    /// axum drops a handler's future if the client disconnects. Before the commit, that rolls back the transaction.
-    /// After the commit, the writes of `first` remain, and only a retry calls `second` again. If the work must finish
-    /// even without a retry, use a background worker to finish it.
+    /// Without [`finish_after_disconnect`], axum drops a handler's future if the client disconnects. Before the commit,
+    /// that rolls back the transaction. After the commit, the writes of `first` remain, and only a retry calls `second`
+    /// again. If the work must finish even after a crash without a retry, use a background worker to finish it.
     pub async fn run_then<D: Database, V: Serialize + DeserializeOwned, R: IntoResponse, E: IntoResponse>(
         self,
         once: &Once<D>,

@@ -1,13 +1,13 @@
 //! The routes and their handlers.
 
-use axum::extract::{Path, Request, State};
+use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::middleware::{Next, from_fn};
+use axum::middleware::from_fn;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use oncekey::Once;
-use oncekey::axum::Idempotent;
+use oncekey::axum::{Idempotent, finish_after_disconnect};
 use serde_json::json;
 use sqlx::PgPool;
 
@@ -21,8 +21,9 @@ struct App {
 
 pub(crate) fn router(pool: PgPool, once: Once<PgPool>) -> Router {
     Router::new()
-        .route("/orders", post(place).layer(from_fn(finish_after_disconnect)))
+        .route("/orders", post(place))
         .route("/orders/{id}", get(find))
+        .layer(from_fn(finish_after_disconnect))
         .with_state(App { pool, once })
 }
 
@@ -43,14 +44,6 @@ async fn place(State(app): State<App>, headers: HeaderMap, request: Idempotent<J
             Ok::<_, ApiError>((StatusCode::CREATED, location, Json(PlacedOrder::new(id, account.clone(), order))))
         })
         .await
-}
-
-/// Runs the handler in a task of its own, so that it finishes even if its client disconnects.
-///
-/// This is optional. Without it, axum cancels the handler, and the order rolls back. That is safe, but an order that
-/// takes longer than its client's timeout would never be placed.
-async fn finish_after_disconnect(request: Request, next: Next) -> Result<Response, ApiError> {
-    Ok(tokio::spawn(next.run(request)).await?)
 }
 
 /// Looks up an order. The orders of other accounts are not found.

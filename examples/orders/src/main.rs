@@ -67,7 +67,7 @@ fn install_metrics() -> Result<PrometheusHandle, BuildError> {
     Ok(handle)
 }
 
-/// Resolves on Ctrl-C or SIGTERM. Running requests then finish before the server exits.
+/// Resolves on Ctrl-C or SIGTERM. The server then answers its connected clients before it exits.
 fn shutdown_signal() -> std::io::Result<impl Future<Output = ()>> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     Ok(async move {

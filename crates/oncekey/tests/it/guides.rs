@@ -388,8 +388,9 @@ mod readme {
 #[rustfmt::skip]
 mod library {
     use axum::extract::{Extension, State};
-    use axum::{Json, Router, http::StatusCode, response::Response, routing::post};
-    use oncekey::{Once, axum::Idempotent};
+    use axum::{Json, Router, http::StatusCode, middleware::from_fn, response::Response, routing::post};
+    use oncekey::Once;
+    use oncekey::axum::{Idempotent, finish_after_disconnect};
     use sqlx::PgPool;
 
     #[derive(Clone)]
@@ -410,7 +411,10 @@ mod library {
     }
 
     fn app(pool: PgPool) -> Router {
-        Router::new().route("/orders", post(create_order)).with_state(Once::new(pool))
+        Router::new()
+            .route("/orders", post(create_order))
+            .layer(from_fn(finish_after_disconnect)) // Applies to the routes above it.
+            .with_state(Once::new(pool))
     }
 
     async fn test_pool() -> PgPool {

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::{Json, Router, response::Response, routing::post};
-use oncekey::{Once, axum::Idempotent};
+use axum::{Json, Router, middleware::from_fn, response::Response, routing::post};
+use oncekey::Once;
+use oncekey::axum::{Idempotent, finish_after_disconnect};
 use serde::{Deserialize, Serialize};
 use sqlx::PgPool;
 
@@ -36,17 +37,21 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let once = Once::new(pool.clone());
     once.install().await?;
 
-    let app = Router::new().route("/orders", post(create_order).get(list_orders)).with_state(App { pool, once });
+    // 2. Let an order finish even if its client times out. axum would otherwise cancel it.
+    let app = Router::new()
+        .route("/orders", post(create_order).get(list_orders))
+        .layer(from_fn(finish_after_disconnect))
+        .with_state(App { pool, once });
     let listener = tokio::net::TcpListener::bind(std::env::var("ADDRESS")?).await?;
     Ok(axum::serve(listener, app).await?)
 }
 
-// 2. Wrap the body's extractor in `Idempotent`.
+// 3. Wrap the body's extractor in `Idempotent`.
 async fn create_order(State(app): State<App>, headers: HeaderMap, request: Idempotent<Json<NewOrder>>) -> Response {
     // Each account has its own keys. A real application takes the account from its authentication.
     let account = headers.get("X-Account").and_then(|value| value.to_str().ok()).unwrap_or_default();
 
-    // 3. Write through `tx`. oncekey commits it together with the key and the response.
+    // 4. Write through `tx`. oncekey commits it together with the key and the response.
     request
         .run(&app.once, account, async |tx, Json(new)| {
             let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id");
