@@ -1,10 +1,10 @@
 //! Reconstructs a record's history from the record and the audit log. No history is stored separately,
 //! so earlier attempts are known only by their count.
 
-use oncekey_core::response::{RecordedBody, VALUE_MARK};
+use oncekey_core::response::RecordedBody;
 use oncekey_store::{AuditChange, AuditEntry, OwnerId, Record, RecordSnapshot, State, Timestamp};
 
-use crate::admin::view::EventView;
+use crate::admin::view::{EventView, is_value};
 
 /// The number of most recent audit entries to include in a history.
 pub(crate) const MAX_AUDIT_ENTRIES: u32 = 50;
@@ -68,11 +68,11 @@ fn claim_events(record: &Record) -> Vec<EventView> {
     }
 }
 
-fn outcome_event(RecordSnapshot { record, response, .. }: &RecordSnapshot) -> Option<EventView> {
-    let is_value = response.as_ref().is_some_and(|response| response.headers.contains_key(VALUE_MARK));
+fn outcome_event(found: &RecordSnapshot) -> Option<EventView> {
+    let record = &found.record;
     let detail = match record.state {
         State::Processing => return None,
-        State::Completed if is_value => {
+        State::Completed if is_value(found) => {
             "The first closure of run_then committed its value. There is no final response, so a \
             retry runs the second closure. Only the application knows whether the work is still pending."
                 .to_owned()

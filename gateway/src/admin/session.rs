@@ -7,13 +7,14 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use oncekey_core::OperationId;
 use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHandle, SweepStats, Timestamp};
 use tokio::time::timeout;
 
 use crate::admin::history;
 use crate::admin::lookup::KnownSources;
-use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, SweepView, UnmatchedPath};
+use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, SweepView, UnmatchedPath, is_value};
 
 /// The number of records or audit entries per store call. Small enough not to delay claims.
 pub(crate) const PAGE_SIZE: u32 = 1000;
@@ -21,6 +22,9 @@ pub(crate) const PAGE_SIZE: u32 = 1000;
 /// The number of records per batch of a sweep. On PostgreSQL, deleting a response writes about its size to the WAL, so
 /// a whole page of large responses could outlast `store_timeout`.
 const SWEEP_BATCH_SIZE: u32 = 100;
+
+/// How many responses a list reads at once. Each can be as large as `max_response_size`.
+const CONCURRENT_READS: usize = 16;
 
 /// Explains why a record that an operator expects may be missing.
 pub(crate) const OPEN_TRANSACTION: &str = "An operation whose transaction is still open is invisible until it commits.";
@@ -92,7 +96,7 @@ impl<'a> Session<'a> {
                 .collect();
             // Only a scan has a cursor for a second page.
             if (1..=limit as usize).contains(&records.len()) {
-                return Ok((records, None));
+                return Ok((self.mark_unfinished(records).await?, None));
             }
         }
         self.list(filter, cursor, limit).await
@@ -119,9 +123,21 @@ impl<'a> Session<'a> {
             }
             cursor = page.next;
             if missing == 0 || cursor.is_none() {
-                return Ok((records, cursor));
+                return Ok((self.mark_unfinished(records).await?, cursor));
             }
         }
+    }
+
+    /// Reads the responses that a list lacks, where only those can tell a value of `run_then` from an ordinary 202.
+    async fn mark_unfinished(self, mut records: Vec<RecordView>) -> Result<Vec<RecordView>, StoreError> {
+        let mut candidates: Vec<_> = records.iter_mut().filter(|record| record.may_be_unfinished()).collect();
+        for batch in candidates.chunks_mut(CONCURRENT_READS) {
+            let reads: Vec<_> = batch.iter().map(|record| self.read(self.store.get(record.id))).collect();
+            for (record, found) in batch.iter_mut().zip(try_join_all(reads).await?) {
+                record.unfinished = found.as_ref().is_some_and(is_value);
+            }
+        }
+        Ok(records)
     }
 
     /// Returns a record with its history, or `None` if it does not exist or has expired.

@@ -22,8 +22,10 @@ const CAUSES = [
   ["success response without a commit", "The application returned a 2xx but did not commit the record."],
 ];
 
-export const stateBadge = (record) =>
-  (isRecordedError(record) ? badge("recorded 5xx", "error") : badge(record.state, STATE_COLORS[record.state]));
+export function stateBadge(record) {
+  if (record.unfinished) return badge("unfinished", "info");
+  return isRecordedError(record) ? badge("recorded 5xx", "error") : badge(record.state, STATE_COLORS[record.state]);
+}
 
 export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
 

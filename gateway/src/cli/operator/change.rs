@@ -5,6 +5,7 @@ use oncekey_store::{ActionResult, Operator, State, StoreError, StoreHandle};
 
 use crate::admin::changes::{Change, Position, RecordAction, explain};
 use crate::admin::session::Session;
+use crate::admin::view::RecordDetail;
 use crate::cli::arguments::{ChangeArguments, Selection};
 use crate::cli::console::{Console, escape};
 use crate::error::Error;
@@ -30,6 +31,14 @@ pub(crate) async fn change(
     };
     let (count, retry_message) = (format_count(change.matched.len()), change.action.retry_message());
     let target_state = change.action.target_state();
+    let seen = match id {
+        Some(id) if options.dry_run || !options.yes => read_if_possible(session, id).await?,
+        _ => None,
+    };
+    if let Some(seen) = &seen {
+        change.note_seen(&seen.record);
+    }
+    let including = describe_dangers(&change);
 
     if options.dry_run {
         if let Some(id) = id {
@@ -42,18 +51,17 @@ pub(crate) async fn change(
         print_ids(&change, true, console)?;
         let as_state = target_state.map_or_else(String::new, |state| format!(" as {state}"));
         let verb = change.action.verb();
-        console.note(&format!("Would {verb} {count}{as_state}; nothing was changed. If applied: {retry_message}"));
+        console.note(&format!(
+            "Would {verb} {count}{as_state}{including}; nothing was changed. If applied: {retry_message}"
+        ));
         return Ok(());
     }
 
     let verb = if target_state.is_some() { "Resolve" } else { "Purge" };
-    let question = match id {
-        _ if options.yes || change.matched.is_empty() => None,
-        None if target_state.is_none() && change.unknown > 0 => {
-            Some(format!("Purge {count}, including {} with an unknown outcome?", change.unknown))
-        }
-        None => Some(format!("{verb} {count}?")),
-        Some(id) => question_for_record(session, id, &mut change, operator).await?,
+    let question = match seen {
+        Some(seen) => question_for_record(session, &seen, &change, operator).await?,
+        None if id.is_some() || options.yes || change.matched.is_empty() => None,
+        None => Some(format!("{verb} {count}{including}?")),
     };
     if let Some(question) = question
         && !console.confirm(&question)?
@@ -81,25 +89,47 @@ pub(crate) async fn change(
     Ok(result?)
 }
 
-/// Returns the question to ask before changing one record, if there is any, and limits the change to the record as it
-/// is now. Otherwise the answer would apply to whatever the record has become while the operator was thinking.
+/// Returns `None` for an unreadable record too. A purge must still be possible, because nothing else can free its key.
+async fn read_if_possible(session: Session<'_>, id: OperationId) -> Result<Option<RecordDetail>, StoreError> {
+    match session.show(id, false).await {
+        Err(StoreError::Corrupt(_)) => Ok(None),
+        result => result,
+    }
+}
+
+/// Counts the records whose purge could repeat an operation that its client is still retrying.
+fn describe_dangers(change: &Change) -> String {
+    let plural = if change.unfinished == 1 { "" } else { "s" };
+    let dangers = [
+        (change.unknown, "with an unknown outcome".to_owned()),
+        (change.unfinished, format!("unfinished operation{plural} of run_then")),
+    ];
+    let present: Vec<_> =
+        dangers.iter().filter(|(count, _)| *count > 0).map(|(count, kind)| format!("{count} {kind}")).collect();
+    if matches!(change.action, RecordAction::Purge) && !present.is_empty() {
+        format!(", including {}", present.join(" and "))
+    } else {
+        String::new()
+    }
+}
+
+/// Returns the question to ask before changing one record, if there is any.
 async fn question_for_record(
     session: Session<'_>,
-    id: OperationId,
-    change: &mut Change,
+    seen: &RecordDetail,
+    change: &Change,
     operator: &Operator,
 ) -> Result<Option<String>, StoreError> {
-    let seen = match session.show(id, false).await {
-        Ok(Some(seen)) => seen,
-        // A purge must still be possible, because nothing else can free the key of an unreadable record.
-        Ok(None) | Err(StoreError::Corrupt(_)) => return Ok(None),
-        Err(error) => return Err(error),
-    };
-    change.versions = Some([seen.record.version].into());
+    let id = seen.record.id;
     if matches!(change.action, RecordAction::Purge) {
-        let danger = "so a retry after the purge could make the operation take effect twice";
-        let question = format!("The outcome of {id} is unknown, {danger}. Purge it?");
-        return Ok((seen.record.state == State::Unknown).then_some(question));
+        let doubt = match seen.record.state {
+            State::Unknown => format!("The outcome of {id} is unknown"),
+            _ if seen.record.unfinished => format!("{id} is an operation of run_then that has no final response"),
+            _ => return Ok(None),
+        };
+        return Ok(Some(format!(
+            "{doubt}, so a retry after the purge could make the operation take effect twice. Purge it?"
+        )));
     }
     // Ask before resolving a record again, because the operator may be working from an old list.
     let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(None) };

@@ -53,7 +53,7 @@ fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool)
             record.id.to_string(),
             record.state.to_string(),
             if shows_expiry { or_dash(record.expires_at.as_ref()) } else { record.started_at.clone() },
-            or_dash(record.response_status),
+            if record.unfinished { "unfinished".to_owned() } else { or_dash(record.response_status) },
             or_dash(record.attempts),
             or_dash(record.replays),
             escape(&record.route),

@@ -27,7 +27,7 @@ async fn dry_run_reports_matches_without_changes() {
     let version = fixture.get(&format!("/api/v1/records/{unknown}")).await.json()["version"].take();
     let expected = json!({
         "matched": 1, "changed": 0, "ids": [unknown.to_string()], "has_more": false, "retry_message": FAILED_MESSAGE,
-        "unknown": 1, "versions": [version],
+        "unknown": 1, "unfinished": 0, "versions": [version],
     });
     assert_eq!(post_bulk(&fixture, "resolve", &resolve).await.json(), expected);
     let completed = json!({

@@ -3,7 +3,7 @@
 use oncekey_testkit::scratch_dir;
 
 use super::Sql;
-use crate::command::{assert_failure, guide_block, run, stdout};
+use crate::command::{EXIT_USAGE, assert_failure, guide_block, run, stdout};
 use crate::server::postgres_url;
 
 const CLAIM: &str = "oncekey.claim('acc-1', 'order-1', sha256('order'), route => '/orders')";
@@ -59,13 +59,46 @@ async fn guides_command_purges_the_record_of_a_consumer() {
     }
 }
 
+/// Records a value of `run_then` under the key `pending`, and an ordinary 202 under `accepted`. Returns their IDs.
+pub(super) async fn record_value_and_202(sql: &Sql) -> [String; 2] {
+    let record = async |key: &str, headers: &str| {
+        let claim = CLAIM.replace("order-1", key);
+        let complete = format!("oncekey._complete_raw(operation_id, NULL, 202, {headers}, '7')");
+        let select = format!("SELECT operation_id::text, {complete} FROM {claim}");
+        sql.client.query_one(&select, &[]).await.expect("record").get(0)
+    };
+    [record("pending", r"concat('oncekey-value:', gen_random_uuid(), E'\n')").await, record("accepted", "''").await]
+}
+
 #[tokio::test]
 async fn value_of_run_then_is_not_shown_as_an_outcome() {
     let (store, sql) = migrated().await;
-    let mark = r"concat('oncekey-value:', gen_random_uuid(), E'\n')";
-    sql.execute(&format!("SELECT oncekey._complete_raw(operation_id, NULL, 202, {mark}, '7') FROM {CLAIM}")).await;
-    let shown = succeed(&store, &["records", "show", "--scope", "acc-1", "--key", "order-1"]);
+    record_value_and_202(&sql).await;
+    let shown = succeed(&store, &["records", "show", "--scope", "acc-1", "--key", "pending"]);
     assert!(shown.contains("no final response") && !shown.contains("outcome was recorded"), "{shown}");
+    for (arguments, mark) in [(&[][..], "unfinished"), (&["--json"], r#""unfinished":true"#)] {
+        let listed = succeed(&store, &[&["records", "list"], arguments].concat());
+        let marked: Vec<_> = listed.lines().filter(|line| line.contains(mark)).collect();
+        assert!(marked.len() == 1 && marked[0].contains("pending") && listed.contains("accepted"), "{listed}");
+    }
+}
+
+#[tokio::test]
+async fn purging_a_value_of_run_then_requires_confirmation() {
+    let (store, sql) = migrated().await;
+    let [value, accepted] = record_value_and_202(&sql).await;
+    let purge = |arguments: &[&str]| run(&[&["records", "purge", "--store", &store], arguments].concat());
+    assert_failure(&purge(&[&value]), EXIT_USAGE, &["has no final response", "--yes"]);
+    let counted = "including 1 unfinished operation of run_then";
+    assert_failure(&purge(&["--scope", "acc-1"]), EXIT_USAGE, &["Purge 2 records", counted]);
+    for selection in ["--all", &value] {
+        let dry_run = purge(&[selection, "--dry-run", "--json"]);
+        assert!(String::from_utf8_lossy(&dry_run.stderr).contains(counted), "{dry_run:?}");
+        assert!(stdout(&dry_run).contains(r#""unfinished":1"#), "{dry_run:?}");
+    }
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 2);
+    assert!(purge(&[&accepted]).status.success() && purge(&[&value, "--yes"]).status.success());
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 0);
 }
 
 /// Returns a call that claims `key` with a lease.

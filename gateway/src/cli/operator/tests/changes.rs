@@ -111,7 +111,9 @@ async fn dry_run_lists_records_without_changes() {
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
     for selection in [&id.to_string(), "--all"] {
         let output = records(&fixture, &format!("resolve {selection} --as failed --dry-run --json")).await;
-        assert_eq!(output.json(), expected_json(0, id, RETRY_HINT));
+        let mut expected = expected_json(0, id, RETRY_HINT);
+        (expected["unknown"], expected["unfinished"]) = (json!(1), json!(0));
+        assert_eq!(output.json(), expected);
         assert_eq!(
             output.stderr,
             format!("Would resolve 1 record as failed; nothing was changed. If applied: {RETRY_HINT}\n")
@@ -119,7 +121,12 @@ async fn dry_run_lists_records_without_changes() {
 
         let output = records(&fixture, &format!("purge {selection} --dry-run")).await;
         assert_eq!(output.stdout, format!("{id}\n"));
-        assert_eq!(output.stderr, format!("Would purge 1 record; nothing was changed. If applied: {PURGE_HINT}\n"));
+        assert_eq!(
+            output.stderr,
+            format!(
+                "Would purge 1 record, including 1 with an unknown outcome; nothing was changed. If applied: {PURGE_HINT}\n"
+            )
+        );
     }
     assert_eq!(state(&fixture, id).await, Some(State::Unknown));
 }
