@@ -29,7 +29,7 @@ pub(crate) fn list(
                  AND (?6 IS NULL OR route = ?6)
                  AND (?7 IS NULL OR started <= ?7)
                  AND (NOT ?9 OR response_status >= 500)
-                 AND (?10 IS NULL OR instr(scope_source, ?10) = 1)"
+                 AND (?10 IS NULL OR instr(scope_source, ?10) = 1 OR substr(scope_source, 1, 64) NOT GLOB '*[^0-9a-f]*')"
         )
     };
     // Processing and unknown records are found through their partial index, which orders each state by row ID.

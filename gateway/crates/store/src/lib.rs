@@ -57,7 +57,7 @@ pub use copy::{PAGE_BYTES, PAGE_RECORDS};
 pub use error::StoreError;
 pub use guarantee::{Guarantee, GuaranteeLevel};
 pub use handle::StoreHandle;
-pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats, source_name, stored_source};
+pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats, is_digest, source_name, stored_source};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
 pub use record::{EffectiveState, Record, State, effective_state};

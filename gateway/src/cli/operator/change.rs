@@ -77,7 +77,7 @@ pub(crate) async fn change(
     // After a store error, earlier batches are already applied, so report them before failing.
     refusals.for_each(|refusal| console.note(&refusal));
     print_ids(&change, false, console)?;
-    if change.matched.is_empty() {
+    if change.matched.is_empty() && change.unattributed.is_empty() {
         console.note("No record matches. A scope and a key must be exact, so check for spaces and quotes.");
     } else if change.matched.len() != 1 || change.changed.len() != 1 {
         console.note(&format!("{} of {count} changed.", change.changed.len()));
@@ -147,6 +147,14 @@ fn print_ids(change: &Change, is_dry_run: bool, console: &mut Console<'_>) -> Re
     }
     if let Some(skipped @ 1..) = summary.skipped {
         console.note(&format!("{} skipped: still in use, or changed in the meantime.", format_count(skipped)));
+    }
+    if let Some(count) = summary.unattributed {
+        console.note(&format!(
+            "{} left out, whose scope source cannot be told because the path is too long. Such a record may belong to \
+             another caller, so check it with `records show`, and change it by its ID:",
+            format_count(count)
+        ));
+        change.unattributed.iter().for_each(|id| console.note(&id.to_string()));
     }
     Ok(())
 }

@@ -94,6 +94,8 @@ async fn validates_filter_and_requires_explicit_all() {
         (json!({}), "\"all\": true"),
         (json!({"filter": {}}), "\"all\": true"),
         (json!({"filter": null, "all": false}), "\"all\": true"),
+        (json!({"filter": {"scope_source": "header:X-Account-Id"}}), "\"all\": true"),
+        (json!({"filter": {"scope_source": "header:X-Account-Id"}, "all": true}), "contradict"),
         (json!({"filter": {"scope": ""}}), "`filter.scope` is empty"),
         (json!({"filter": {"scope": "a\0b"}}), "NUL"),
         (json!({"filter": {"scope": "acc-1"}, "all": true}), "contradict"),
@@ -251,13 +253,30 @@ async fn scope_from_several_sources_is_refused_until_one_is_chosen() {
 }
 
 #[tokio::test]
-async fn long_path_makes_no_second_source() {
-    let fixture = fixture().await;
-    let scope = oncekey_core::Scope::new("header:X-Account-Id", "7").unwrap();
-    for path in ["/orders", &"/long".repeat(60)] {
-        unknown_from(&fixture, scope.for_endpoint(path).source(), "k").await;
+async fn record_whose_source_cannot_be_told_is_counted_and_changed_only_on_request() {
+    const ACCOUNT: &str = "header:X-Account-Id";
+    let source = |name, path: &str| oncekey_core::Scope::new(name, "7").unwrap().for_endpoint(path).source().to_owned();
+    let [own_digest, partner_digest] = [ACCOUNT, "header:X-Partner-Id"].map(|name| source(name, &"/long".repeat(60)));
+    for (action, body) in [
+        ("purge", json!({"filter": {"scope": "7"}})),
+        ("purge", json!({"filter": {"scope": "7", "scope_source": ACCOUNT}})),
+        ("purge", json!({"filter": {"route": "/orders", "scope_source": ACCOUNT}})),
+        ("resolve", json!({"filter": {"scope": "7"}, "as": "failed"})),
+        ("resolve", json!({"filter": {"scope": "7"}, "as": "completed", "response": {"status": 200}})),
+    ] {
+        let fixture = fixture().await;
+        let short = unknown_from(&fixture, &source(ACCOUNT, "/orders"), "k").await;
+        let own = unknown_from(&fixture, &own_digest, "k").await;
+        let partner = unknown_from(&fixture, &partner_digest, "k").await;
+        let result = post_bulk(&fixture, action, &body).await.json();
+        assert_eq!((&result["ids"], &result["unattributed"]), (&json!([short.to_string()]), &json!(2)), "{body}");
+
+        let by_digest = json!({"filter": {"scope": "7", "scope_source": own_digest}});
+        assert_eq!(post_bulk(&fixture, "purge", &by_digest).await.json()["ids"], json!([own.to_string()]));
+        assert_eq!(fixture.state(partner).await, Some(State::Unknown));
+        post_bulk(&fixture, "purge", &json!({"filter": {"route": "/orders"}})).await;
+        assert_eq!(fixture.state(partner).await, None, "a filter that names no caller includes the record");
     }
-    assert_eq!(post_bulk(&fixture, "purge", &json!({"filter": {"scope": "7"}})).await.json()["changed"], 2);
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use oncekey_testkit::{
 };
 
 use super::application::Example;
-use super::sql_records::{END_LEASES, lease_call};
+use super::sql_records::{END_LEASES, lease_call, record_value_and_202};
 use super::{Sql, order};
 use crate::command::{
     ADMIN_TOKEN, EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, authorized, dashboard_link, guide_block, oncekey, run,
@@ -130,6 +130,21 @@ async fn shows_and_purges_records_of_the_rust_library() {
         let retry = place(key).await;
         assert_eq!((retry.status.as_u16(), retry.is_replay()), (201, is_replay), "{key}");
     }
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn purge_names_unfinished_operations_and_records_of_an_unknown_source() {
+    let (store, upstream) = (migrated(postgres_url().await), CountingUpstream::start().await);
+    let sql = Sql::connect(&store).await;
+    record_value_and_202(&sql).await;
+    let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nscope_by_path = true").await;
+    assert_eq!(gateway.send(&order(&"/long".repeat(60), "long-path")).await.status, 201);
+
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NAMESPACE", "default")]).await;
+    dashboard.run_in_browser("unfinished_operation.cjs", &[], "unfinished-operation").await;
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 1);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE idempotency_key = 'long-path'").await, 1);
 }
 
 #[tokio::test]

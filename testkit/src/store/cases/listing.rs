@@ -114,6 +114,12 @@ pub async fn source_filter_ignores_endpoints(fixture: Fixture) {
         let filter = Filter { scope_source: Some(source.to_owned()), ..Filter::default() };
         assert_eq!(keys(&fixture, &filter, 1).await, expected, "{source}");
     }
+    let digest = oncekey_core::Scope::digest(b"header:X-Id /a/long/path");
+    claim_with(&fixture, "digest", |claim| claim.identity = samples::with_scope(&claim.identity, &digest, "7")).await;
+    for (admits_digests, expected) in [(false, vec!["longer"]), (true, vec!["digest", "longer"])] {
+        let filter = Filter { scope_source: Some("header:X-Id-2".to_owned()), admits_digests, ..Filter::default() };
+        assert_eq!(keys(&fixture, &filter, 1).await, expected);
+    }
 }
 
 /// An expired claim matches `unknown`, and an expired record matches no state.

@@ -344,3 +344,21 @@ async fn scope_from_several_sources_needs_a_choice() {
     assert_eq!(records(&fixture, &format!("purge {partner} --yes")).await.stdout, format!("{}\n", identity.id()));
     assert_eq!(state(&fixture, account).await, Some(State::Unknown));
 }
+
+#[tokio::test]
+async fn erasure_names_the_records_whose_source_cannot_be_told() {
+    let fixture = fixture();
+    let account = samples::identity("8", "k");
+    let digest = account.scope().for_endpoint(&"/long".repeat(60));
+    let identity = samples::with_scope(&account, digest.source(), "8");
+    let claim = samples::claim(&identity, fixture.owner().await);
+    fixture.store.claim(claim.clone()).await.unwrap();
+    fixture.store.finish(identity.id(), claim.token, samples::completed("created")).await.unwrap();
+    for options in ["--dry-run", "--yes", "--yes --scope-source header:X-Account-Id"] {
+        let output = records(&fixture, &format!("purge --scope 8 --json {options}")).await;
+        assert_eq!((&output.json()["matched"], &output.json()["unattributed"]), (&json!(0), &json!(1)), "{options}");
+        assert!(output.stderr.contains(&identity.id().to_string()), "{output:?}");
+        assert!(!output.stderr.contains("No record matches"), "{output:?}");
+    }
+    assert_eq!(state(&fixture, identity.id()).await, Some(State::Completed));
+}
