@@ -67,19 +67,24 @@ def test_file_is_recorded_if_its_client_disconnected_before_the_response(server:
 
 
 @in_django
-@pytest.mark.parametrize(
-    ("kind", "content"),
-    [("full", CONTENT), ("rest", CONTENT[10:]), ("sized-pipe", CONTENT[:1000])],
-    ids=["full", "rest", "pipe"],
-)
+@pytest.mark.parametrize(("kind", "content"), [("full", CONTENT), ("rest", CONTENT[10:])], ids=["full", "rest"])
 def test_django_replays_what_it_sent_of_any_file(server: Server, kind: str, content: bytes) -> None:
     assert_replayed(*post_twice(server, "/listed/atomic", kind), content)
 
 
 @in_django
-def test_pipe_of_unknown_length_is_sent_but_not_recorded(server: Server) -> None:
-    first, retry = post_twice(server, "/transactional", "pipe")
+@pytest.mark.parametrize("kind", ["pipe", "sized-pipe"])
+def test_pipe_is_sent_but_not_recorded(server: Server, kind: str) -> None:
+    first, retry = post_twice(server, "/transactional", kind)
     assert (first.content, problem(retry)) == (CONTENT[:1000], NOT_STORED)
+
+
+@in_django
+def test_middleware_can_read_the_responses_file(server: Server) -> None:
+    key = unique()
+    first = server.post("/transactional", key, "file full", x_describe_file="yes")
+    assert (first.status_code, first.headers["x-file-position"], first.content) == (200, "0", CONTENT)
+    assert server.post("/transactional", key, "file full").content == CONTENT
 
 
 @pytest.mark.parametrize("server", ["gunicorn"], indirect=True)
