@@ -126,6 +126,7 @@ STATUSES = {
 WRITES = {
     "without writes": [{"has_writes": False}],
     "with writes in the transaction": [{"has_writes": True}],
+    "with only writes elsewhere": [{"has_writes": False, "has_written_elsewhere": True}],
     "with writes elsewhere": [{"has_writes": each, "has_written_elsewhere": True} for each in (False, True)],
 }
 # The returned statuses whose writes commit although a retry runs. "Which writes commit" has them in bold.

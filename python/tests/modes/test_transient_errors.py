@@ -109,13 +109,16 @@ def test_returned_500_after_an_error_of_another_kind_of_database_is_recorded(dja
 
 
 @pytest.mark.parametrize("ending", ["raise 409", "return 409"])
-def test_retry_does_not_repeat_a_write_that_committed_elsewhere(route: Route, ending: str) -> None:
+def test_write_elsewhere_makes_a_4xx_final_only_in_atomic_requests_mode(route: Route, ending: str) -> None:
     key = unique()
     steps = f"elsewhere INSERT INTO taken VALUES (gen_random_uuid() || '{key}'), on-error {ending}, {TIME_OUT}"
     with route.database.gate():
         first, retry = route.post(key, steps), route.post(key, steps)
-    assert (first.status_code, retry.status_code, is_replay(retry)) == (409, 409, True)
-    assert route.database.count("taken WHERE name LIKE %s", f"%{key}") == 1
+    # With these drivers, oncekey does not see the transient error behind a returned response.
+    is_unseen = ending == "return 409" and route.server.kind in ("asyncpg", "psycopg", "psycopg-async")
+    is_final = is_unseen or route.path == "/listed/atomic"
+    assert (first.status_code, retry.status_code, is_replay(retry)) == (409, 409, is_final)
+    assert route.database.count("taken WHERE name LIKE %s", f"%{key}") == (1 if is_final else 2)
 
 
 def test_retry_runs_after_a_read_elsewhere(route: Route) -> None:
@@ -177,10 +180,12 @@ def test_django_records_a_4xx_whose_writes_survive(
 
 @pytest.mark.parametrize("path", DJANGO_PATHS)
 @pytest.mark.parametrize("ending", ["raise 400", "return 400"])
-def test_django_records_a_4xx_after_a_write_to_another_database(django: Server, path: str, ending: str) -> None:
+def test_only_atomic_requests_mode_records_a_4xx_after_a_write_to_another_database(
+    django: Server, path: str, ending: str
+) -> None:
     key = unique()
     django.post(path, key, f"elsewhere DELETE FROM children, caught deadlock_detected, {ending}")
-    assert django.database.record(key) == "completed"
+    assert django.database.record(key) == ("completed" if path == "/listed/atomic" else None)
 
 
 @pytest.mark.parametrize("path", DJANGO_PATHS)

@@ -120,6 +120,32 @@ def test_mock_session_is_committed(has_spec: bool) -> None:
     assert [db.commit.call_count, send.call_count, async_db.commit.await_count, send_async.await_count] == [1] * 4
 
 
+def test_session_with_a_method_named_remove_is_no_registry(shop: Shop) -> None:
+    class Repository(Session):
+        def remove(self, row: object) -> None:
+            self.delete(row)
+
+    def work(db: Session) -> None:
+        with Repository(db.get_bind()) as repository:
+            repository.add(Order(id=1))
+            commit_or_flush(repository)
+
+    shop.run_job(work)
+    assert shop.orders() == [1]
+
+
+def test_proxy_stands_for_its_session(shop: Shop) -> None:
+    class Proxy:
+        def __init__(self, session: Session) -> None:
+            self.session = session
+
+        def __getattr__(self, name: str) -> Any:
+            return getattr(self.session, name)
+
+    shop.serve(lambda db: (db.add(Order(id=1)), commit_or_flush(Proxy(db)))[1])
+    assert (shop.post().status_code, shop.orders()) == (200, [1])
+
+
 def test_scoped_session_works_inside_and_outside(shop: Shop) -> None:
     def work(db: Session) -> None:
         def then() -> None:

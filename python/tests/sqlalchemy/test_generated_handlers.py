@@ -1,6 +1,7 @@
 """Random handlers that mix joined sessions with everything else either leave the right rows, or fail and leave none.
 
-The model is protocol rule Q16: a row is saved if its own session commits it, whatever the other sessions do.
+The model is protocol rule Q16: a row is saved if its own session commits it, whatever the other sessions do. A job
+that a joined session has queued for its `after_commit` listener is sent if, and only if, its row is saved.
 """
 
 from collections import Counter
@@ -10,10 +11,10 @@ from dataclasses import dataclass, field
 from random import Random
 
 import pytest
-from sqlalchemy import create_engine, func, insert, select, text
+from sqlalchemy import create_engine, event, func, insert, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import create_async_engine
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, SessionTransaction
 
 from oncekey import TransactionError
 from oncekey.sqlalchemy import JoiningSession, commit_or_flush
@@ -30,6 +31,9 @@ WRITES: dict[str, Callable[[Session, int], object]] = {
     "function": lambda db, row: db.execute(select(func.add_row(row))),
     "connection": lambda db, row: db.connection().execute(insert(Order).values(id=row)),
 }
+
+
+DROPPING_EVENTS = [None, None, None, "after_rollback", "after_soft_rollback", "after_transaction_end"]
 
 
 class CrashError(Exception):
@@ -55,6 +59,10 @@ class Handler:
         self.is_doomed = False  # Whether it has done something after which nothing may commit.
         # A tidy handler uses only its innermost session, and commits that before it opens another. It must succeed.
         self.is_tidy = seed % 4 == 0
+        # The event in which the joined sessions drop their queued jobs, or None if they have no listeners.
+        self.dropping_event = None if self.is_tidy else self.random.choice(DROPPING_EVENTS)
+        self.queued: list[int] = []
+        self.sent: list[int] = []
 
     def __call__(self, db: Session) -> None:
         self.engine, self.connection = db.get_bind(), db.connection()
@@ -87,6 +95,22 @@ class Handler:
             WRITES[how](actor.session, row)
         else:
             self.connection.execute(insert(Order).values(id=row))
+        # Queue no job in a savepoint. Even without oncekey, its release would send the job early.
+        if self.dropping_event and actor.name != "route" and not actor.savepoints:
+            actor.session.info.setdefault("jobs", []).append(row)
+            self.queued.append(row)
+
+    def add_listeners(self, session: Session) -> None:
+        def send(_: Session) -> None:
+            if not session.in_nested_transaction():
+                self.sent += session.info.pop("jobs", ())
+
+        def drop(_: Session, ended: SessionTransaction | None = None) -> None:
+            if not session.in_nested_transaction() if ended is None else ended.parent is None:
+                session.info.pop("jobs", None)
+
+        event.listen(session, "after_commit", send)
+        event.listen(session, self.dropping_event, drop)
 
     def read(self, actor: Actor, *_: object) -> None:
         self.steps.append(f"{actor.name} reads")
@@ -106,15 +130,22 @@ class Handler:
             self.commit(actor)
             self.read(actor)
         unit = Actor(f"unit {len(self.steps)}", JoiningSession(self.engine))
-        self.steps.append(f"{unit.name} opens")
+        self.steps.append(f"{unit.name} opens, and drops its jobs in {self.dropping_event}")
+        if self.dropping_event:
+            self.add_listeners(unit.session)
         if self.random.random() < 0.7:
             self.read(unit)  # A unit sets its savepoint only with its first statement.
         self.block([*actors, unit], depth)
-        endings = ["commit", "commit", "close", "rollback", "error"] + ([] if self.is_tidy else ["stay open"])
+        endings = ["commit", "commit, read and rollback", "close", "rollback", "error"]
+        endings += [] if self.is_tidy else ["stay open"]
         ending = self.random.choice(endings)
         self.steps.append(f"{unit.name} ends by {ending}")
         if ending == "commit":
             self.commit(unit)
+        elif ending == "commit, read and rollback":
+            self.commit(unit)
+            self.read(unit)
+            unit.session.rollback()
         elif ending == "rollback":
             unit.session.rollback()
         elif ending == "error":
@@ -161,6 +192,7 @@ def test_handler_leaves_the_predicted_rows_or_none(shop: Shop) -> None:
     shop.sessions.configure(bind=engine)
     shop.serve(lambda db: handler(db))
     results: Counter[bool] = Counter()
+    jobs = 0
     with shop.database.connect() as observer, shop.client:
         for seed in SEEDS:
             handler, key = Handler(seed), {"Idempotency-Key": str(seed)}
@@ -174,10 +206,13 @@ def test_handler_leaves_the_predicted_rows_or_none(shop: Shop) -> None:
             has_record = observer.execute(query, [str(seed)]).rowcount == 1
             story = "\n".join([f"seed {seed} gave {result!r}:", *handler.steps])
             assert rows == (sorted(handler.expected) if has_succeeded else []), story
+            assert sorted(handler.sent) == [row for row in rows if row in handler.queued], story
             assert has_record == has_succeeded, story
             assert has_succeeded or not handler.callbacks, story
             assert not (has_succeeded and handler.is_doomed), story
             assert has_succeeded or not handler.is_tidy, story
             results[has_succeeded] += 1
+            jobs += len(handler.sent)
         shop.client.portal.call(engine.dispose)
     assert results[True] > results[False] > 0
+    assert jobs > 0

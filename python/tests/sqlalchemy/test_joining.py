@@ -13,6 +13,7 @@ from unittest.mock import Mock
 
 import anyio
 import httpx
+import psycopg
 import pytest
 import sqlmodel
 from fastapi import Depends, Header, HTTPException, Response
@@ -35,11 +36,6 @@ COUNT = select(func.count(Order.id))
 
 def engine_of(shop: Shop) -> Engine:
     return getattr(shop.engine, "sync_engine", shop.engine)
-
-
-@pytest.fixture
-def units(shop: Shop) -> sessionmaker[JoiningSession]:
-    return sessionmaker(engine_of(shop), class_=JoiningSession)
 
 
 @pytest.fixture
@@ -308,6 +304,32 @@ def test_session_still_joins_after_the_handler_has_called_another_route(async_sh
     assert (async_shop.post().status_code, async_shop.orders()) == (500, [])
 
 
+@pytest.mark.parametrize("kind", [JoiningSession, Session])
+def test_session_may_copy_the_info_of_the_routes_session(shop: Shop, kind: type[Session]) -> None:
+    def handler(db: Session) -> None:
+        db.info["tenant"] = "acme"
+        with kind(engine_of(shop)) as unit:
+            unit.info.update(db.info)
+            unit.add(Order(id=1))
+            commit_or_flush(unit)
+            assert unit.info == {"tenant": "acme"}
+
+    shop.serve(handler)
+    assert (shop.post().status_code, shop.orders()) == (200, [1])
+
+
+def test_sessions_may_clear_their_info(shop: Shop, units: Factory) -> None:
+    def handler(db: Session) -> None:
+        with units() as unit:
+            for order_id, session in enumerate([unit, db]):
+                session.execute(insert(Order).values(id=order_id))
+                session.info.clear()
+                commit_or_flush(session)
+
+    shop.serve(handler)
+    assert (shop.post().status_code, is_replay(shop.post()), shop.orders()) == (200, True, [0, 1])
+
+
 # Rollbacks, and nested units
 
 
@@ -463,6 +485,22 @@ def test_unit_that_has_only_read_may_stay_open(shop: Shop, units: Factory, statu
     assert (shop.post().status_code, is_replay(shop.post()), shop.orders()) == (status, True, orders)
 
 
+@pytest.mark.parametrize("words", ["auto-update", "a; b", "wait for update"])
+def test_words_in_a_literal_are_neither_a_write_nor_a_lock(shop: Shop, units: Factory, words: str) -> None:
+    held: list[Session] = []
+    query = text(f"SELECT '{words}'")
+
+    def handler(db: Session) -> None:
+        with units() as abandoned:
+            abandoned.execute(insert(Order).values(id=2))
+            db.execute(query)
+        place(units, 1)
+        held[0].execute(query)
+
+    shop.serve(handler, shop.transactional, held_by_dependency(shop, units, held))
+    assert (shop.post().status_code, shop.orders()) == (200, [1])
+
+
 @pytest.mark.parametrize("is_flushed", [True, False])
 @pytest.mark.parametrize("is_early", [True, False])
 def test_commit_after_the_response_is_refused(shop: Shop, units: Factory, is_early: bool, is_flushed: bool) -> None:
@@ -487,6 +525,33 @@ def test_plain_commit_is_refused(shop: Shop, units: sessionmaker[JoiningSession]
 
     shop.serve(handler)
     assert_refused(shop, "commit_or_flush")
+
+
+def test_refusal_of_a_begin_block_names_the_edit(shop: Shop, units: sessionmaker[JoiningSession]) -> None:
+    def handler(_: Session) -> None:
+        with units.begin() as unit:
+            unit.add(Order())
+
+    shop.serve(handler)
+    assert_refused(shop, r"`begin\(\)` block.*the last statement of the block")
+
+
+def test_begin_block_may_end_with_commit_or_flush(shop: Shop, units: sessionmaker[JoiningSession]) -> None:
+    def handler(_: Session) -> None:
+        with units.begin() as unit:
+            unit.add(Order(id=1))
+            commit_or_flush(unit)
+
+    shop.serve(handler)
+    assert (shop.post().status_code, shop.orders()) == (200, [1])
+
+
+def test_transaction_of_another_driver_is_refused(sync_shop: Shop) -> None:
+    units = sessionmaker(sync_shop.engine, class_=JoiningSession)
+    with psycopg.connect(sync_shop.database.url()) as connection:
+        with pytest.raises(TransactionError, match="only a session or a connection of SQLAlchemy"):
+            oncekey.once(connection, lambda _: place(units), scope="a", key="b")
+        assert (sync_shop.orders(), oncekey.once(connection, lambda _: "ran", scope="a", key="b")) == ([], "ran")
 
 
 def test_other_engine_is_refused(shop: Shop) -> None:
@@ -851,6 +916,39 @@ def test_request_in_a_copy_of_a_failed_requests_context_is_no_leftover(async_sho
 
     asyncio.run(run())
     assert async_shop.orders() == [1]
+
+
+# Plain second sessions
+
+
+def test_retry_runs_after_an_audit_row_and_a_missed_lock(shop: Shop) -> None:
+    def checkout(db: Session) -> None:
+        with Session(engine_of(shop)) as audit, audit.begin():
+            audit.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, 'audit')"), {"tag": tag})
+        try:
+            db.get_one(Wallet, 1, with_for_update={"nowait": True})
+        except DBAPIError:
+            raise HTTPException(409) from None
+        db.add(Order(id=1))
+
+    tag = unique()
+    shop.serve(checkout)
+    with shop.database.connect() as rival, rival.transaction():
+        rival.execute("SELECT FROM wallets FOR UPDATE")
+        assert shop.post().status_code == 409
+    assert (shop.post().status_code, shop.orders(), shop.database.entries(tag)) == (200, [1], ["audit", "audit"])
+
+
+def test_second_session_may_commit_in_pipeline_mode(sync_shop: Shop) -> None:
+    def handler(_: Session) -> None:
+        with sync_shop.engine.connect() as connection, Session(connection) as second:
+            driver = connection.connection.driver_connection
+            with driver.pipeline():
+                second.execute(text("INSERT INTO orders VALUES (1)"))
+                second.commit()
+
+    sync_shop.serve(handler)
+    assert (sync_shop.post().status_code, sync_shop.orders()) == (200, [1])
 
 
 # Routes that protect nothing

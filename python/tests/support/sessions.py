@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
 from typing import Annotated, Any
 
+import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI
 from fastapi.testclient import TestClient
 from sqlalchemy import ForeignKey, NullPool, create_engine
@@ -134,3 +135,20 @@ class Shop:
 
     def balance(self) -> int:
         return self.database.execute("SELECT balance FROM wallets")[0][0]
+
+
+with_and_without_oncekey = pytest.mark.parametrize("is_protected", [True, False], ids=["protected", "control"])
+
+
+def run_service(shop: Shop, units: Callable[[], Session], service: Work, *, is_protected: bool) -> None:
+    """Gives `service` a session of its own, in a transactional route or in a job without oncekey."""
+
+    def handler(_: Session) -> None:
+        with units() as unit:
+            service(unit)
+
+    if is_protected:
+        shop.serve(handler)
+        shop.post().raise_for_status()
+    else:
+        shop.run_job(handler)

@@ -14,6 +14,13 @@ from sqlalchemy.util import ScopedRegistry, ThreadLocalRegistry
 _SLOT = "_oncekey_registry_slot"
 
 
+def unwrap(session: Any) -> Any:
+    """Returns the synchronous session behind a registry or an asynchronous session, and any other object as it is."""
+    if isinstance(registry := getattr(session, "registry", None), ScopedRegistry):
+        session = registry()
+    return getattr(session, "sync_session", session)
+
+
 def is_thread_local(session: Session) -> bool:
     """Returns whether a registry holds `session` for a thread, so that the thread's next request would get it too."""
     slot = vars(session).get(_SLOT)

@@ -83,6 +83,8 @@ class Ledger:
         # The open savepoints, outermost first. The first entry stands for all that are older than the ledger.
         self._savepoints = [_Savepoint("", self._host)]
         self._misplaced: Effects = set()  # What rollbacks have wrongly undone or kept.
+        # What each session has done since its last `commit_or_flush`, even if that was rolled back.
+        self.since_commit: defaultdict[object, Effects] = defaultdict(set)
         self._running: list[object] = []  # The execution contexts of the statements that await their results.
         self._is_undoing_function = False
         event.listen(connection, "before_cursor_execute", self._before, named=True)
@@ -173,6 +175,7 @@ class Ledger:
             effects = effects - {Effect.SETTING}
         if effects:
             self._savepoints[-1].effects[author] |= effects
+            self.since_commit[author] |= effects
 
     def move_past_others(self, session: object) -> None:
         """Moves the savepoint of a joined session to the present, if it has only read while others have used it."""

@@ -1,0 +1,162 @@
+"""Work that waits for a joined session's `after_commit` listeners shares the fate of its rows (protocol rule Q16).
+
+Each service also runs without oncekey, which shows the right result.
+"""
+
+from contextlib import suppress
+from typing import Any
+
+import pytest
+from sqlalchemy import event, func, insert, select, text
+from sqlalchemy.orm import Session, sessionmaker
+
+import oncekey
+from oncekey import TransactionError
+from oncekey.sqlalchemy import JoiningSession, commit_or_flush
+from tests.support.harness import Database
+from tests.support.sessions import Order, Shop, Wallet, Work, run_service, with_and_without_oncekey
+
+
+def send_jobs_after_commit(units: Any, dropping_event: str | None) -> list[int]:
+    """Adds the usual listeners of a job queue. Returns the list of the jobs that they send."""
+    sent: list[int] = []
+    event.listen(units, "after_commit", lambda unit: sent.extend(unit.info.pop("jobs", ())))
+    if dropping_event is not None:
+        event.listen(units, dropping_event, drop_jobs)
+    return sent
+
+
+def drop_jobs(unit: Session, transaction: Any = None) -> None:
+    if transaction is None or transaction.parent is None:
+        unit.info.pop("jobs", None)
+
+
+def queue(unit: Session, job: int) -> None:
+    unit.info.setdefault("jobs", []).append(job)
+
+
+def place(unit: Session, order_id: int = 1) -> Order:
+    unit.add(order := Order(id=order_id))
+    queue(unit, order_id)
+    commit_or_flush(unit)
+    return order
+
+
+@with_and_without_oncekey
+@pytest.mark.parametrize("dropping_event", ["after_rollback", "after_soft_rollback"])
+def test_rollback_after_reads_keeps_the_job(shop: Shop, units: Any, dropping_event: str, is_protected: bool) -> None:
+    sent = send_jobs_after_commit(units, dropping_event)
+
+    def service(unit: Session) -> None:
+        for order_id in (1, 2):
+            unit.refresh(place(unit, order_id))
+            unit.rollback()
+
+    run_service(shop, units, service, is_protected=is_protected)
+    assert (shop.orders(), sent) == ([1, 2], [1, 2])
+
+
+@with_and_without_oncekey
+def test_rollback_drops_a_job_if_no_other_waits(shop: Shop, units: Any, is_protected: bool) -> None:
+    sent = send_jobs_after_commit(units, "after_rollback")
+
+    def service(unit: Session) -> None:
+        unit.add(Order(id=1))
+        commit_or_flush(unit)
+        unit.execute(insert(Order).values(id=2))
+        queue(unit, 2)
+        unit.rollback()
+
+    run_service(shop, units, service, is_protected=is_protected)
+    assert (shop.orders(), sent) == ([1], [])
+
+
+@with_and_without_oncekey
+def test_cache_may_grow_after_the_commit(shop: Shop, units: Any, is_protected: bool) -> None:
+    sent = send_jobs_after_commit(units, "after_rollback")
+
+    def service(unit: Session) -> None:
+        place(unit)
+        unit.info["cache"] = {"orders": unit.scalar(text("SELECT count(*) FROM orders"))}
+
+    run_service(shop, units, service, is_protected=is_protected)
+    assert (shop.orders(), sent) == ([1], [1])
+
+
+@with_and_without_oncekey
+def test_application_may_take_over_its_queue(shop: Shop, units: Any, is_protected: bool) -> None:
+    sent = send_jobs_after_commit(units, "after_rollback")
+    run_service(
+        shop, units, lambda unit: (place(unit), sent.extend(unit.info.pop("jobs", ()))), is_protected=is_protected
+    )
+    assert (shop.orders(), sent) == ([1], [1])
+
+
+def assert_fails_only_with_oncekey(shop: Shop, units: Any, service: Work, sent: list[int]) -> None:
+    with pytest.raises(TransactionError, match="'jobs' has changed"):
+        run_service(shop, units, service, is_protected=True)
+    assert (shop.orders(), shop.database.record("key"), sent) == ([], None, [])
+    run_service(shop, units, service, is_protected=False)
+    assert (shop.orders(), sent) == ([1], [1])
+
+
+def test_operation_fails_if_the_end_of_a_transaction_drops_its_job(shop: Shop, units: Any) -> None:
+    assert_fails_only_with_oncekey(shop, units, place, send_jobs_after_commit(units, "after_transaction_end"))
+
+
+def test_operation_fails_if_a_rollback_drops_a_copy_of_its_queue(shop: Shop, units: Any) -> None:
+    def service(unit: Session) -> None:
+        place(unit)
+        unit.execute(insert(Order).values(id=2))
+        unit.info["jobs"] = [*unit.info.get("jobs", ()), 2]
+        unit.rollback()
+
+    assert_fails_only_with_oncekey(shop, units, service, send_jobs_after_commit(units, "after_rollback"))
+
+
+def write_in_a_savepoint(unit: Session) -> None:
+    with suppress(LookupError), unit.begin_nested():
+        unit.execute(insert(Order).values(id=2))
+        raise LookupError
+
+
+ABANDONED_WRITES: dict[str, Work] = {
+    "object": lambda unit: unit.add(Order(id=2)),
+    "attribute": lambda unit: setattr(unit.get_one(Wallet, 1), "balance", 0),
+    "statement": lambda unit: unit.execute(insert(Order).values(id=2)),
+    "function": lambda unit: unit.execute(select(func.add_second_order())),
+    "savepoint": write_in_a_savepoint,
+}
+
+
+@pytest.mark.parametrize("write", ABANDONED_WRITES)
+@pytest.mark.parametrize("ending", ["close", "rollback"])
+def test_operation_fails_if_an_abandoned_write_queues_a_job(shop: Shop, units: Any, write: str, ending: str) -> None:
+    shop.database.execute(
+        "CREATE OR REPLACE FUNCTION add_second_order() RETURNS void LANGUAGE sql AS 'INSERT INTO orders VALUES (2)'"
+    )
+
+    def service(unit: Session) -> None:
+        place(unit)
+        ABANDONED_WRITES[write](unit)
+        queue(unit, 2)
+        getattr(unit, ending)()
+
+    assert_fails_only_with_oncekey(shop, units, service, send_jobs_after_commit(units, None))
+
+
+def test_listeners_run_at_once_in_the_applications_own_transaction(shop_database: Database) -> None:
+    shop = Shop(shop_database, is_async=False)
+    units = sessionmaker(shop.engine, class_=JoiningSession)
+    sent = send_jobs_after_commit(units, "after_transaction_end")
+
+    def work(_: Session) -> list[int]:
+        with units() as unit:
+            unit.add(Order(id=1))
+            queue(unit, 1)
+            commit_or_flush(unit)
+        return list(sent)
+
+    with shop.sessions.begin() as db:
+        sent_during_work = oncekey.once(db, work, scope="a", key="b", join=True)
+    assert (sent_during_work, sent, shop.orders()) == ([1], [1], [1])
