@@ -6,6 +6,9 @@ from typing import Protocol
 from sqlalchemy.orm import Session, SessionTransaction
 
 from oncekey._coroutines import resolve, run_in
+from oncekey._drivers.sqlalchemy.connection import SqlalchemyConnection
+from oncekey._drivers.sqlalchemy.refusals import Refusal
+from oncekey._errors import logger
 
 
 class Callback(Protocol):
@@ -52,3 +55,47 @@ class Callbacks:
         """Removes and returns the callbacks whose writes have committed, in the order in which they were added."""
         due, self.due = self.due, []
         return due
+
+
+class DeferringConnection(SqlalchemyConnection):
+    """A session or a connection of SQLAlchemy that runs its callbacks after oncekey's commit."""
+
+    callbacks: Callbacks
+
+    @property
+    def commits_for_real(self) -> bool:
+        """Whether `commit` ends the transaction, rather than a savepoint in the application's."""
+        raise NotImplementedError
+
+    def defer(self, callback: Callback) -> None:
+        """Keeps a `then` callback for `run_callbacks`."""
+        if not self.commits_for_real:
+            self.refuse(Refusal.CALLBACK_WITHOUT_COMMIT.error())
+        self.callbacks.add(callback)
+
+    def has_due_callbacks(self) -> bool:
+        return bool(self.callbacks.due)
+
+    async def run_callbacks(self) -> None:
+        for callback in self.callbacks.take_due():
+            try:
+                await resolve(await self.call(callback))
+                if self.in_transaction() and not await self.has_only_read():
+                    logger.error(
+                        "a `then` callback did not commit its own writes, so they were rolled back; commit in the "
+                        "callback"
+                    )
+            except BaseException as error:
+                logger.exception("a `then` callback failed after the commit, and will not run again")
+                if not isinstance(error, Exception):
+                    raise
+            finally:
+                if self.in_transaction():
+                    await self._end_callbacks_transaction()
+
+    async def _end_callbacks_transaction(self) -> None:
+        """Rolls back the transaction that a callback has left open, as by reading an expired attribute.
+
+        Otherwise the next commit could save half of the callback's work, and `once` would refuse to begin.
+        """
+        raise NotImplementedError

@@ -15,7 +15,9 @@ from sqlalchemy.orm import Session, sessionmaker
 from oncekey._coroutines import resolve
 from oncekey._drivers.base import Connection
 from oncekey._drivers.pool import OwnPool, Pool, discard, needs_ping
-from oncekey._drivers.sqlalchemy.connection import CoreConnection, check_dialect
+from oncekey._drivers.sqlalchemy import listeners  # noqa: F401, because the import registers them
+from oncekey._drivers.sqlalchemy.connection import check_dialect
+from oncekey._drivers.sqlalchemy.core import CoreConnection
 from oncekey._drivers.sqlalchemy.session import OrmSession
 
 # The attributes that put a psycopg2 connection into autocommit mode, in order. Clear the other options first. To leave

@@ -1,4 +1,7 @@
-"""Recognizes the sessions that a thread-local `scoped_session` holds, from the time this module is imported."""
+"""Finds the session behind a `scoped_session`, and recognizes the sessions that a thread-local one holds.
+
+It recognizes only those that a registry has handed out since this module was imported.
+"""
 
 import os
 from contextlib import suppress
@@ -14,11 +17,15 @@ from sqlalchemy.util import ScopedRegistry, ThreadLocalRegistry
 _SLOT = "_oncekey_registry_slot"
 
 
-def unwrap(session: Any) -> Any:
-    """Returns the synchronous session behind a registry or an asynchronous session, and any other object as it is."""
-    if isinstance(registry := getattr(session, "registry", None), ScopedRegistry):
-        session = registry()
-    return getattr(session, "sync_session", session)
+def unwrap(source: Any) -> Session | None:
+    """Returns the synchronous session behind a registry, an asynchronous session or a proxy, or None for a mock."""
+    if isinstance(registry := getattr(source, "registry", None), ScopedRegistry):
+        source = registry()
+    session = getattr(source, "sync_session", source)
+    if not isinstance(session, Session):
+        # A proxy passes this lookup on, and returns a method that is bound to its session.
+        session = getattr(getattr(session, "in_transaction", None), "__self__", None)
+    return session if isinstance(session, Session) else None
 
 
 def is_thread_local(session: Session) -> bool:

@@ -17,32 +17,21 @@ from dataclasses import dataclass, field
 from typing import Any, NoReturn
 from weakref import WeakValueDictionary
 
-from sqlalchemy import Connection, Engine, event
-from sqlalchemy.engine import ExceptionContext
+from sqlalchemy import Connection, event
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
-from oncekey._drivers.sqlalchemy.authors import Authors
+from oncekey._drivers.sqlalchemy.refusals import Refusal
+from oncekey._drivers.sqlalchemy.senders import Senders
 from oncekey._drivers.sqlalchemy.statements import Effect, Effects, effects_of, may_write, parse_savepoint_command
 from oncekey._errors import TransactionError
 
 # The execution option that marks the ledger's own statements.
-_OWN = "oncekey_ledger"
+_LEDGERS = "oncekey_ledger"
 
-# The author of a statement that is sent directly on the connection while a joined session has a savepoint. Every
+# The sender of a statement that is sent directly on the connection while a joined session has a savepoint. Every
 # session's `connection()` returns the same object, so the statement could be from any of them.
 _UNKNOWN = object()
-
-_NOT_NESTED = (
-    "`JoiningSession`s share oncekey's connection, so they must be strictly nested: finish the inner one before the "
-    "outer one, and do not use two at the same time, as with `gather` or threads. Give a task that you do not await a "
-    "plain session"
-)
-_MIXED_ROLLBACK = (
-    "a rollback would have undone another session's write or lock, or kept its own write, so nothing was committed. "
-    "Closing a `JoiningSession` rolls it back too. Once it has written, call `commit_or_flush` on it before another "
-    "session writes. Do not write on a raw `connection()` while one is open, and do not roll back a savepoint around it"
-)
 
 _ledgers: WeakValueDictionary[Connection, "Ledger"] = WeakValueDictionary()
 
@@ -51,7 +40,7 @@ _ledgers: WeakValueDictionary[Connection, "Ledger"] = WeakValueDictionary()
 class _Savepoint:
     name: str
     owner: object
-    effects: defaultdict[object, Effects] = field(default_factory=lambda: defaultdict(set))  # By their author
+    effects: defaultdict[object, Effects] = field(default_factory=lambda: defaultdict(set))  # By their sender
     # What the owner may have done before the savepoint was moved. Its rollback no longer undoes that.
     left_behind: Effects = field(default_factory=set)
 
@@ -61,8 +50,8 @@ class _Savepoint:
         return (effects | self.left_behind) - {Effect.LOCK, Effect.SETTING}
 
     def hand_effects_to(self, parent: "_Savepoint") -> None:
-        for author, effects in self.effects.items():
-            parent.effects[author] |= effects
+        for sender, effects in self.effects.items():
+            parent.effects[sender] |= effects
         self.effects.clear()
 
 
@@ -73,15 +62,15 @@ class Ledger:
     """
 
     def __init__(
-        self, connection: Connection, authors: Authors, refuse: Callable[[TransactionError], NoReturn]
+        self, connection: Connection, senders: Senders, refuse: Callable[[TransactionError], NoReturn]
     ) -> None:
         self.connection = connection
         self.transaction = connection.get_transaction()
-        self._authors = authors
-        self._host = authors.host
+        self._senders = senders
+        self._own = senders.own  # The session or the connection on which oncekey began the transaction.
         self._refuse = refuse
         # The open savepoints, outermost first. The first entry stands for all that are older than the ledger.
-        self._savepoints = [_Savepoint("", self._host)]
+        self._savepoints = [_Savepoint("", self._own)]
         self._misplaced: Effects = set()  # What rollbacks have wrongly undone or kept.
         # What each session has done since its last `commit_or_flush`, even if that was rolled back.
         self.since_commit: defaultdict[object, Effects] = defaultdict(set)
@@ -104,10 +93,10 @@ class Ledger:
         finally:
             self._is_undoing_function = False
 
-    def _author_of(self, context: Any) -> object:
-        if (author := self._authors.find(context)) is not None:
-            return author
-        return _UNKNOWN if self.owners() else self._host
+    def _sender_of(self, context: Any) -> object:
+        if (sender := self._senders.find(context)) is not None:
+            return sender
+        return _UNKNOWN if self.owners() else self._own
 
     def assign_savepoint(self, session: Session) -> None:
         """Makes `session` the owner of the savepoint that was just set."""
@@ -115,25 +104,25 @@ class Ledger:
 
     def owners(self) -> list[Any]:
         """Returns the joined session of each savepoint that has one, outermost first."""
-        return [each.owner for each in self._savepoints if each.owner is not self._host]
+        return [each.owner for each in self._savepoints if each.owner is not self._own]
 
     def _before(self, *, statement: str, context: Any, **_: object) -> None:
         if self._running:
-            self._refuse(TransactionError(_NOT_NESTED))
-        if not _is_own(context):
+            self._refuse(Refusal.NOT_NESTED.error())
+        if not _is_ledgers(context):
             command, name = parse_savepoint_command(statement)
             if command is None:
-                self.note(self._author_of(context), effects_of(statement))
+                self.note(self._sender_of(context), effects_of(statement))
             elif command != "SAVEPOINT":
                 self._prepare_end(command, name)
         self._running.append(context)
         if len(self._running) > 1:  # Another thread has passed the first check too.
-            self._refuse(TransactionError(_NOT_NESTED))
+            self._refuse(Refusal.NOT_NESTED.error())
 
     def _prepare_end(self, command: str, name: str) -> None:
         ended, *inner = self._savepoints[self._position_of(name) :]
         if any(each.owner is not ended.owner for each in inner):
-            self._refuse(TransactionError(_NOT_NESTED))
+            self._refuse(Refusal.NOT_NESTED.error())
         for each in inner:
             each.hand_effects_to(ended)
         if command == "ROLLBACK" and not self._is_undoing_function:
@@ -142,23 +131,23 @@ class Ledger:
     def _after(self, *, statement: str, context: Any, **_: object) -> None:
         self.end_statement(context)
         command, name = parse_savepoint_command(statement)
-        if command is None or _is_own(context):
+        if command is None or _is_ledgers(context):
             return
         if command == "SAVEPOINT":
-            self._savepoints.append(_Savepoint(name, self._host))
+            self._savepoints.append(_Savepoint(name, self._own))
             return
         position = self._position_of(name)
         ended = self._savepoints[position]
         del self._savepoints[max(position, 1) :]
         if command == "RELEASE" and position > 0:
             ended.hand_effects_to(self._savepoints[-1])
-        elif ended.owner is not self._host:
+        elif ended.owner is not self._own:
             # Release the savepoint, which SQLAlchemy leaves behind. Each session that closes after a read would
             # otherwise nest the transaction deeper, and PostgreSQL needs a lock for each level.
             self._send(f"RELEASE SAVEPOINT {name}")
 
     def _send(self, statement: str) -> None:
-        self.connection.exec_driver_sql(statement, execution_options={_OWN: True})
+        self.connection.exec_driver_sql(statement, execution_options={_LEDGERS: True})
 
     def end_statement(self, context: object) -> None:
         if context in self._running:
@@ -168,14 +157,14 @@ class Ledger:
         positions = reversed(range(len(self._savepoints)))
         return next((position for position in positions if self._savepoints[position].name == name), 0)
 
-    def note(self, author: object, effects: Effects) -> None:
-        """Notes what `author` is about to do in the innermost savepoint."""
-        if author is _UNKNOWN:
+    def note(self, sender: object, effects: Effects) -> None:
+        """Notes what `sender` is about to do in the innermost savepoint."""
+        if sender is _UNKNOWN:
             # Ignore such a setting. It is usually the session's own, from an `after_begin` listener.
             effects = effects - {Effect.SETTING}
         if effects:
-            self._savepoints[-1].effects[author] |= effects
-            self.since_commit[author] |= effects
+            self._savepoints[-1].effects[sender] |= effects
+            self.since_commit[sender] |= effects
 
     def move_past_others(self, session: object) -> None:
         """Moves the savepoint of a joined session to the present, if it has only read while others have used it."""
@@ -194,12 +183,12 @@ class Ledger:
 
         It does not raise, because an exception may be about to roll the whole operation back anyway.
         """
-        if savepoint is self._savepoints[-1] and savepoint.owner is not self._host:
+        if savepoint is self._savepoints[-1] and savepoint.owner is not self._own:
             with suppress(DBAPIError):  # An aborted transaction can only roll back.
                 self.move_past_others(savepoint.owner)
         self._misplaced |= savepoint.left_behind
-        for author, effects in savepoint.effects.items():
-            if author is not savepoint.owner:
+        for sender, effects in savepoint.effects.items():
+            if sender is not savepoint.owner:
                 self._misplaced |= effects
 
     def uncommitted_effects(self, session: Session) -> Effects:
@@ -226,18 +215,12 @@ class Ledger:
     def check(self) -> None:
         """Refuses to commit if a rollback has undone too much or too little."""
         if may_write(self.connection, self._misplaced):
-            self._refuse(TransactionError(_MIXED_ROLLBACK))
+            self._refuse(Refusal.MIXED_ROLLBACK.error())
 
 
-def _is_own(context: Any) -> bool:
-    return context is not None and _OWN in context.execution_options
+def _is_ledgers(context: Any) -> bool:
+    return context is not None and _LEDGERS in context.execution_options
 
 
 def ledger_of(connection: Connection) -> Ledger | None:
     return _ledgers.get(connection)
-
-
-@event.listens_for(Engine, "handle_error")
-def _end_failed_statement(context: ExceptionContext) -> None:
-    if context.connection is not None and (ledger := ledger_of(context.connection)) is not None:
-        ledger.end_statement(context.execution_context)

@@ -1,0 +1,124 @@
+"""Finds out who is using a session, asks `rules.py` what the session may do, and carries that decision out."""
+
+from functools import partial
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import Session
+
+from oncekey._drivers import base
+from oncekey._drivers.sql_text import is_write
+from oncekey._drivers.sqlalchemy.joinable import JoinableConnection
+from oncekey._drivers.sqlalchemy.refusals import Refusal
+from oncekey._drivers.sqlalchemy.registries import is_thread_local
+from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Caller, Permission, Role, decide
+from oncekey._drivers.sqlalchemy.state import SessionState, state_of
+from oncekey._errors import TransactionError
+
+# The caller, and the adapter of the transaction that it runs in, if a session could join that.
+_Found = tuple[Caller, JoinableConnection | None]
+
+_SEPARATE = (Role.EARLY, Role.REFUSED)
+
+
+def check(session: Session, action: Action) -> SessionState:
+    """Makes the session join oncekey's transaction if `action` needs that, and returns the session's state.
+
+    Raises `TransactionError` if the action is refused.
+    """
+    state = state_of(session)
+    # Leave a transaction that has ended, or a new change would count as a write that was lost with it. SQLAlchemy does
+    # not let a transaction close while it commits.
+    if state.unit is not None and action is not Action.COMMIT and state.unit.is_obsolete():
+        state.unit.leave()
+    role = state.role
+    caller, adapter = _find_caller(session, state, action)
+    verdict = decide(role, caller, action, has_lost_lock=state.has_lost_lock)
+    if isinstance(verdict, Refusal):
+        raise _report(verdict, state, adapter) from None
+    if verdict is Permission.JOIN and role is Role.IDLE and adapter is not None:
+        if session.in_transaction():
+            adapter.add_unit(session)
+        elif session.autobegin:
+            session.begin()  # Its listener comes back here.
+    elif role in _SEPARATE and decide(role, caller, Action.WRITE) is not Permission.ALLOW:
+        guard_statements(session)
+    return state
+
+
+def _report(refusal: Refusal, state: SessionState, callers: JoinableConnection | None) -> TransactionError:
+    """Returns the error to raise. If the refusal is fatal, it fails the session's operation and the caller's."""
+    error = refusal.error()
+    if refusal in FATAL:
+        joined = None if state.unit is None else state.unit.units.adapter
+        for adapter in (*state.adapters[-1:], joined, callers):
+            if adapter is not None:
+                adapter.usage_error = error
+    return error
+
+
+def _find_caller(session: Session, state: SessionState, action: Action) -> _Found:
+    if state.is_leftover is not None and state.is_leftover():
+        if state.is_abandoned:
+            return Caller.ABANDONED, None
+        if action is Action.COMMIT_OR_FLUSH:
+            return Caller.LEFTOVER, None
+    if not state.can_join:
+        return Caller.OUTSIDE, None
+    transactions = base.enclosing_transactions()
+    if state.unit is not None and any(each is state.unit.units.adapter for each, _ in transactions):
+        return Caller.INSIDE, None
+    # Look for no further transaction if oncekey has begun one on this very session.
+    is_own = state.adapters or state.is_committing
+    caller, adapter = _find_joinable(transactions) if transactions and not is_own else (Caller.OUTSIDE, None)
+    if state.unit is None:
+        return caller, adapter
+    if not state.unit.units.is_open:
+        return caller, None  # The caller's operation has no part in what the session has lost.
+    if caller is Caller.INSIDE or (caller is Caller.OUTSIDE and is_thread_local(session)):
+        return Caller.OTHER_OPERATION, adapter
+    return caller, None
+
+
+def _find_joinable(transactions: list[tuple[base.Connection, bool]]) -> _Found:
+    """Looks for the innermost of the caller's transactions that a session can join."""
+    joinable = []
+    for adapter, has_failed in transactions:
+        if not isinstance(adapter, JoinableConnection):
+            if has_failed or adapter.in_transaction():
+                return Caller.OTHER_DRIVER, None
+        elif adapter.accepts_units:
+            # Skip a session that has itself joined a transaction, which follows in this list.
+            if not isinstance(adapter.synchronous, Session) or state_of(adapter.synchronous).unit is None:
+                joinable.append(adapter)
+        elif has_failed or (adapter.leftovers is not None and adapter.leftovers.include_caller()):
+            return Caller.LEFTOVER, None
+    if not joinable:
+        return Caller.OUTSIDE, None
+    # Take the outermost adapter of a session or a connection, because `once(join=True)` only sets a savepoint on it.
+    return Caller.INSIDE, [each for each in joinable if each.synchronous is joinable[0].synchronous][-1]
+
+
+def guard_statements(session: Session) -> None:
+    """Checks each statement on a `JoiningSession`'s own connections, because not every write has a session event.
+
+    A listener slows its connection down. So this is called only once a write would be refused, or when the application
+    takes the connection, on which it can then write without the session.
+    """
+    state = state_of(session)
+    if state.role not in _SEPARATE or isinstance(session.bind, Connection):
+        return
+    for connection in state.connections:
+        if connection not in state.guarded_connections:
+            event.listen(connection, "before_cursor_execute", partial(_check_statement, session))
+    state.guarded_connections = state.connections
+
+
+def _check_statement(session: Session, connection: Connection, _cursor: object, statement: str, *_: object) -> None:
+    state = state_of(session)
+    if state.role not in _SEPARATE:
+        return  # oncekey has taken the session's transaction over, or the connection has outlasted it.
+    caller, adapter = _find_caller(session, state, Action.WRITE)
+    if decide(state.role, caller, Action.WRITE) is Permission.ALLOW:
+        return
+    if adapter is None or connection not in adapter.binds():  # A test's fixture can give every session one connection.
+        check(session, Action.WRITE if is_write(statement) else Action.READ)
