@@ -896,6 +896,19 @@ def test_earlier_session_may_read_in_a_savepoint_and_name_a_command(sync_shop: S
         assert (sync_shop.post().status_code, sync_shop.orders()) == (200, [1])
 
 
+@pytest.mark.parametrize("write", ["earlier connection", "statement", "statement in a savepoint"])
+def test_earlier_session_cannot_write_during_once(sync_shop: Shop, write: str) -> None:
+    with JoiningSession(sync_shop.engine) as earlier:
+        if write == "statement in a savepoint":
+            earlier.begin_nested()
+        earlier.scalar(COUNT)
+        sender = earlier.connection() if write == "earlier connection" else earlier
+        with pytest.raises(TransactionError, match="before oncekey did"):
+            oncekey.once(sync_shop.engine, lambda _: sender.execute(insert(Order)).close(), scope="a", key="b")
+        earlier.commit()
+    assert sync_shop.orders() == []
+
+
 def test_request_in_a_copy_of_a_failed_requests_context_is_no_leftover(async_shop: Shop) -> None:
     """uvicorn can start the next request of a connection in such a copy."""
     contexts = []
