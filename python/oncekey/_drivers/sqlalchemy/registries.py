@@ -19,6 +19,8 @@ _SLOT = "_oncekey_registry_slot"
 
 def unwrap(source: Any) -> Session | None:
     """Returns the synchronous session behind a registry, an asynchronous session or a proxy, or None for a mock."""
+    if isinstance(source, Session):
+        return source
     if isinstance(registry := getattr(source, "registry", None), ScopedRegistry):
         source = registry()
     session = getattr(source, "sync_session", source)
