@@ -193,13 +193,12 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     INSTALLED_APPS=["oncekey.django"],
     MIDDLEWARE=["oncekey.django.IdempotencyMiddleware"],
-    DATABASES={"default": database, "other": database},
+    DATABASES={"default": {**database, "ATOMIC_REQUESTS": True}, "other": database},
+    ONCEKEY={"PATHS": ["/"], "MODE": "atomic_requests", "SCOPE": lambda request: "alice"},
 )
 connect_if("before startup")
 django.setup()
-from oncekey.django import idempotent
 
-@idempotent(mode="transactional", scope=lambda request: "alice")
 def view(request):
     connections["other"].cursor().execute("INSERT INTO entries (tag, name) VALUES ('key', 'a')")
     try:
