@@ -1056,6 +1056,19 @@ class OutsideTestCase(Requests, TransactionTestCase):
             for content_type in ("text/plain", "multipart/form-data; boundary=b"):
                 assert self.client.put("/?key=a", b"order", content_type).get("Oncekey-Problem") == "body-too-large"
 
+    def test_key_with_invalid_utf8_is_refused_even_if_the_form_was_parsed(self) -> None:
+        """K10. Django's parser gives `Müller` and `Möller` in Latin-1 the same text."""
+        protect = idempotent(mode="at_most_once", key_from=["form:id"], scope=lambda request: len(request.POST))
+        view = protect(issue_token)
+
+        def parse_first(request: Any) -> Any:
+            assert "id" in request.POST
+            return view(request)
+
+        with override_settings(ROOT_URLCONF=(path("", parse_first),)):
+            for encoding, problem in [("latin-1", "key-invalid"), ("utf-8", None)]:
+                assert self.client.post("/", {"id": "Müller".encode(encoding)}).get("Oncekey-Problem") == problem
+
     def test_chunked_upload_that_breaks_off_leaves_the_key_free(self) -> None:
         variables = {"wsgi.input": mock.Mock(read=mock.Mock(side_effect=OSError)), "wsgi.input_terminated": True}
         headers = {"Idempotency-Key": "key", "Transfer-Encoding": "chunked"}
