@@ -594,6 +594,29 @@ def test_then_and_after_commit_wait_for_the_real_commit(shop: Shop, units: Any, 
     assert seen == ([("listener", 1, [1, 2]), ("then", 1, [1, 2])] if status == 201 else [])
 
 
+@pytest.mark.parametrize("expires", [True, False])
+@pytest.mark.parametrize("last_step", ["read", "abandoned write", "failed write"])
+def test_callbacks_read_what_was_committed_despite_a_rollback(
+    shop: Shop, units: Any, expires: bool, last_step: str
+) -> None:
+    def handler(_: Session) -> None:
+        with units(expire_on_commit=expires) as unit:
+            wallet = unit.get_one(Wallet, 1)
+            for balance in (900, 800, 800):
+                wallet.balance = balance
+                commit_or_flush(unit, then=lambda: seen.append((wallet.id, wallet.balance)))
+            unit.refresh(wallet)
+            if last_step != "read":
+                wallet.balance = 1 if last_step == "abandoned write" else None
+                with suppress(IntegrityError):
+                    unit.flush()
+            unit.rollback()
+
+    seen = []
+    shop.serve(handler)
+    assert (shop.post().status_code, shop.balance(), seen) == (200, 800, [(1, 900), (1, 800), (1, 800)])
+
+
 @pytest.mark.parametrize(("commits", "tenant"), [(True, "unit"), (False, "route")])
 def test_set_local_outlasts_only_a_unit_that_commits(shop: Shop, units: Any, commits: bool, tenant: str) -> None:
     select_tenant = "SELECT set_config('app.tenant', 'unit', true)"
