@@ -124,7 +124,9 @@ impl<S: AsyncWrite + AsFd + Unpin> AsyncWrite for Socket<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.control.resets_on_close.load(Ordering::Relaxed) {
-            set_socket_linger(&self.stream, Some(Duration::ZERO))?;
+            // Send only the reset, when the socket is dropped. If the peer answered a FIN before that, the port would
+            // still enter `TIME_WAIT`.
+            return Poll::Ready(Ok(set_socket_linger(&self.stream, Some(Duration::ZERO))?));
         }
         Pin::new(&mut self.stream).poll_shutdown(cx)
     }

@@ -137,8 +137,8 @@ async fn connection_is_reset_after_the_whole_body_of_a_500() {
     let response = pending.await.unwrap();
     peer.send("lf").await;
     assert_eq!(read_body(response).await.unwrap(), "half");
-    let stream = peer.into_stream();
-    wait_for(|| stream.take_error().unwrap().is_some()).await;
+    let error = peer.into_stream().peek(&mut [0]).await.unwrap_err();
+    assert_eq!(error.kind(), std::io::ErrorKind::ConnectionReset);
 }
 
 #[tokio::test]
