@@ -1,6 +1,8 @@
 //! The middleware `finish_after_disconnect`.
 
+use std::future::pending;
 use std::panic::AssertUnwindSafe;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
@@ -14,6 +16,7 @@ use sqlx::PgPool;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
 use tower::ServiceExt as _;
 use tracing::Instrument as _;
 
@@ -70,6 +73,20 @@ fn request(method: &str) -> Request {
 
 fn with_middleware(router: Router) -> Router {
     router.layer(from_fn(finish_after_disconnect))
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_that_hangs_is_cancelled_a_minute_after_its_client_has_left() {
+    let (log, (dropped, mut drops)) = (Log::capture(), mpsc::unbounded_channel());
+    let handler = async move || {
+        let _guard = OnDrop(dropped);
+        pending::<()>().await;
+    };
+    let call = with_middleware(Router::new().route("/", post(handler))).oneshot(request("POST"));
+    timeout(Duration::from_mins(5), call).await.unwrap_err();
+    let left = Instant::now();
+    timeout(Duration::from_hours(1), drops.recv()).await.unwrap().unwrap();
+    assert_eq!((left.elapsed().as_secs(), log.count("cancelling a handler")), (60, 1));
 }
 
 #[tokio::test]

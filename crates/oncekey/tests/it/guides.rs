@@ -350,6 +350,7 @@ mod readme {
     use oncekey::{Once, axum::Idempotent};
 
     // At startup: `let once = Once::new(pool); once.install().await?;`
+    // On the router: `.layer(from_fn(oncekey::axum::finish_after_disconnect))`
     async fn create_order(
         Extension(user_id): Extension<i64>, // the scope, from your authentication
         State(once): State<Once<sqlx::PgPool>>,
