@@ -71,7 +71,6 @@ pub(crate) use self::settings::MAX_TIMEOUT;
 pub use self::settings::Settings;
 pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
-pub(crate) use self::transactional::failed_attempts;
 pub use self::waiters::DisconnectSignal;
 pub use crate::body::pace::Pace;
 pub use crate::body::stream::ResponseStream;

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use metrics::{Counter, counter};
 use oncekey_core::{Fingerprint, OperationId, RecordedResponse};
 use oncekey_store::{Cause, Event, RecordSnapshot, State, Token};
 use tokio::time::{sleep, timeout};
@@ -42,11 +41,6 @@ pub(super) async fn wait_until_ended(node: &Node, id: OperationId, token: Token)
     }
 }
 
-/// Returns the counter of a route's attempts that ended without a commit, and with a 5xx or no response.
-pub(crate) fn failed_attempts(route: &str) -> Counter {
-    counter!("oncekey_failed_attempts_total", "route" => route.to_owned())
-}
-
 /// An attempt on a transactional route, for logs and metrics.
 pub(super) struct Report<'a> {
     pub(super) id: OperationId,
@@ -57,13 +51,10 @@ pub(super) struct Report<'a> {
 }
 
 impl Report<'_> {
-    /// Counts a failed attempt, and reports the signs that the application uses `oncekey.complete` incorrectly. It never
+    /// Logs and counts the signs that the application uses `oncekey.complete` incorrectly. It never
     /// logs bodies, which may be confidential.
     pub(super) fn send(&self, node: &Node, settlement: &Settlement, committed: Option<&RecordedResponse>) {
         let Self { id, route, claim, handler_failed } = *self;
-        if committed.is_none() && settlement.sent.as_ref().is_none_or(|sent| sent.status.is_server_error()) {
-            failed_attempts(route).increment(1);
-        }
         match (committed, &settlement.sent) {
             (Some(committed), Some(sent)) if sent.status != committed.status || sent.body != committed.body => {
                 node.counters.response_differences.increment(1);

@@ -10,7 +10,7 @@ use oncekey_core::problem::{Code, Problem};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::engine::{Timers, failed_attempts};
+use crate::engine::Timers;
 use crate::route::Route;
 use crate::telemetry::spans::RequestSpan;
 
@@ -252,6 +252,11 @@ fn increment<T: Copy + PartialEq>(counters: &[(T, Counter)], label: T) {
 
 fn request_counter(route: &str, outcome: &'static str) -> Counter {
     counter!("oncekey_requests_total", "route" => route.to_owned(), "outcome" => outcome)
+}
+
+/// Returns the counter of a route's attempts that got a 5xx or no response, and whose retry executes again.
+pub(crate) fn failed_attempts(route: &str) -> Counter {
+    counter!("oncekey_failed_attempts_total", "route" => route.to_owned())
 }
 
 fn problem_counter(route: &str, code: Code) -> Counter {

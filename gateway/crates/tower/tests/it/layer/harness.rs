@@ -269,14 +269,14 @@ pub(crate) fn orders_counts<const N: usize>(counts: [(&str, u64); N]) -> Counts 
     counts.map(|(label, count)| (("/orders".to_owned(), label.to_owned()), count)).into()
 }
 
-/// Returns the per-route counts since the last snapshot, by counter name.
+/// Returns the counts by route and a second label since the last snapshot, by counter name.
 pub(crate) fn take_counters(metrics: &Snapshotter) -> BTreeMap<String, Counts> {
     let mut all: BTreeMap<String, Counts> = BTreeMap::new();
     for (key, _, _, value) in metrics.snapshot().into_vec() {
         let (_, key) = key.into_parts();
         let DebugValue::Counter(count) = value else { continue };
         let labels: BTreeMap<_, _> = key.labels().map(|label| (label.key(), label.value())).collect();
-        if labels.is_empty() {
+        if labels.len() < 2 {
             continue;
         }
         let (_, outcome_or_code) =

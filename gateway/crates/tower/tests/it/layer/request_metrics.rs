@@ -245,6 +245,23 @@ async fn duplicates_count_as_waited_or_rejected() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_a_5xx_that_frees_the_key_counts_as_a_failed_attempt() {
+    for (status, expected) in [(521, 1), (500, 0), (429, 0), (201, 0)] {
+        let (gate, upstream) = gated(move |_| Ok(Response::builder().status(status).body(full("")).unwrap()));
+        let recorder = DebuggingRecorder::new();
+        let _guard = metrics::set_default_local_recorder(&recorder);
+        let harness = Setup::with_route(orders()).start(upstream).await;
+        gate.notify_one();
+        assert_eq!(harness.send(order("k")).await.status(), status);
+        let all = recorder.snapshotter().snapshot().into_vec().into_iter();
+        let failures = all.filter(|(key, .., value)| {
+            key.key().name() == "oncekey_failed_attempts_total" && *value == DebugValue::Counter(1)
+        });
+        assert_eq!(failures.count(), expected, "{status}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn recorded_5xx_counts_again_for_each_waiter_retry_and_poll() {
     // A 521 leaves the record `failed`, so the waiter and the poll get it, but the retry executes again.
     for (status, expected) in [(500, [2, 1, 1]), (599, [2, 1, 1]), (499, [0; 3]), (521, [0; 3])] {
