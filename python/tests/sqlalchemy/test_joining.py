@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from contextvars import copy_context
-from functools import partial
+from functools import partial, wraps
 from typing import Annotated, Any
 from unittest.mock import Mock
 
@@ -932,6 +932,18 @@ def test_earlier_session_cannot_write_during_once(sync_shop: Shop, write: str) -
     assert sync_shop.orders() == []
 
 
+def test_earlier_session_that_routes_by_itself_cannot_write_in_bulk(sync_shop: Shop) -> None:
+    class Routing(JoiningSession):
+        def get_bind(self, *_: object, **__: object) -> Engine:
+            return sync_shop.engine
+
+    with Routing() as earlier:
+        earlier.scalar(COUNT)
+        with pytest.raises(TransactionError, match="before oncekey did"):
+            oncekey.once(sync_shop.engine, lambda _: earlier.bulk_save_objects([Order(id=1)]), scope="a", key="b")
+    assert sync_shop.orders() == []
+
+
 def test_request_in_a_copy_of_a_failed_requests_context_is_no_leftover(async_shop: Shop) -> None:
     """uvicorn can start the next request of a connection in such a copy."""
     contexts = []
@@ -985,6 +997,41 @@ def test_second_session_may_commit_in_pipeline_mode(sync_shop: Shop) -> None:
 
     sync_shop.serve(handler)
     assert (sync_shop.post().status_code, sync_shop.orders()) == (200, [1])
+
+
+@pytest.mark.parametrize("kind", [Session, JoiningSession])
+def test_second_session_may_send_composed_sql(sync_shop: Shop, kind: type[Session]) -> None:
+    statement: Any = psycopg.sql.SQL("INSERT INTO {} VALUES (1)").format(psycopg.sql.Identifier("orders"))
+
+    def handler(_: Session) -> None:
+        with kind(sync_shop.engine) as second:
+            second.connection().exec_driver_sql(statement)
+            commit_or_flush(second)
+
+    sync_shop.serve(handler)
+    assert (sync_shop.post().status_code, sync_shop.orders()) == (200, [1])
+
+
+def test_session_joins_through_a_proxy_that_claims_its_class_and_wraps_its_methods(shop: Shop, units: Factory) -> None:
+    class Traced:
+        __class__ = JoiningSession
+
+        def __init__(self, session: Session) -> None:
+            self.session = session
+
+        def __getattr__(self, name: str) -> Any:
+            found = getattr(self.session, name)
+            return wraps(found)(partial(found)) if callable(found) else found
+
+    def handler(_: Session) -> Response:
+        with units() as unit:
+            unit.add(Order(id=1))
+            commit_or_flush(Traced(unit))
+        return Response(status_code=statuses.pop(0))
+
+    statuses = [503, 201]
+    shop.serve(handler)
+    assert [(shop.post().status_code, shop.orders()) for _ in range(2)] == [(503, []), (201, [1])]
 
 
 # Routes that protect nothing

@@ -50,6 +50,7 @@ def test_rollback_after_reads_keeps_the_job(shop: Shop, units: Any, dropping_eve
     def service(unit: Session) -> None:
         for order_id in (1, 2):
             unit.refresh(place(unit, order_id))
+            unit.info["last order"] = order_id
             unit.rollback()
 
     run_service(shop, units, service, is_protected=is_protected)
@@ -102,6 +103,21 @@ def assert_fails_only_with_oncekey(shop: Shop, units: Any, service: Work, sent: 
 
 def test_operation_fails_if_the_end_of_a_transaction_drops_its_job(shop: Shop, units: Any) -> None:
     assert_fails_only_with_oncekey(shop, units, place, send_jobs_after_commit(units, "after_transaction_end"))
+
+
+@pytest.mark.parametrize("start", ["after_begin", "after_transaction_create"])
+def test_operation_fails_if_the_next_transaction_resets_its_queue(shop: Shop, units: Any, start: str) -> None:
+    event.listen(units, start, lambda unit, transaction, *_: None if is_first(unit) else drop_jobs(unit, transaction))
+
+    def is_first(unit: Session) -> bool:
+        return "is_placed" not in unit.info
+
+    def service(unit: Session) -> None:
+        order = place(unit)
+        unit.info["is_placed"] = True
+        unit.refresh(order)
+
+    assert_fails_only_with_oncekey(shop, units, service, send_jobs_after_commit(units, None))
 
 
 def test_operation_fails_if_a_rollback_drops_a_copy_of_its_queue(shop: Shop, units: Any) -> None:

@@ -1,17 +1,19 @@
-"""sqlalchemy-file deletes files in its listeners. A joined session's files still match its rows (protocol rule Q16)."""
+"""sqlalchemy-file deletes files in its listeners. A session's files still match its rows (protocol rule Q16)."""
 
 from collections.abc import Iterator
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
 import pytest
 from libcloud.storage.drivers.local import LocalStorageDriver
 from sqlalchemy import Text, event
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Session, mapped_column
 
 from oncekey import TransactionError
 from oncekey.sqlalchemy import commit_or_flush
-from tests.support.sessions import Shop, run_service, with_and_without_oncekey
+from tests.support.sessions import Shop, Wallet, run_service, with_and_without_oncekey
 
 
 @pytest.fixture(scope="module")
@@ -102,3 +104,22 @@ def test_operation_fails_if_an_abandoned_write_would_delete_a_file(
     assert (saved(shop, folder), shop.database.record("key")) == ([], None)
     run_service(shop, units, upload, is_protected=False)
     assert saved(shop, folder) == [b"paid"]
+
+
+@pytest.mark.parametrize("is_savepoint_first", [True, False])
+def test_routes_own_session_commits_no_row_whose_file_a_savepoint_has_deleted(
+    shop: Shop, document: Any, folder: Path, is_savepoint_first: bool
+) -> None:
+    def upload(db: Session) -> None:
+        db.add(document(name="receipt", content=b"paid"))
+        commit_or_flush(db)
+
+    def add_duplicate(db: Session) -> None:
+        with suppress(IntegrityError), db.begin_nested():
+            db.add(Wallet(id=1, balance=0))
+
+    steps = [add_duplicate, upload] if is_savepoint_first else [upload, add_duplicate]
+    shop.serve(lambda db: [step(db) for step in steps])
+    with nullcontext() if is_savepoint_first else pytest.raises(TransactionError, match="emptied its '_new_files'"):
+        shop.post()
+    assert saved(shop, folder) == ([b"paid"] if is_savepoint_first else [])

@@ -76,6 +76,11 @@ class Refusal(Enum):
         "before another session writes. Do not write on a raw `connection()` while one is open, and do not roll back a "
         "savepoint around it"
     )
+    EMPTIED_QUEUE = (
+        "the session's `after_commit` listeners wait for oncekey's commit, but another listener has emptied its "
+        "{name!r} since `commit_or_flush`. They could miss work, so nothing was committed. Move each `begin_nested` "
+        "before the first `commit_or_flush`, or move that work into `then`"
+    )
     DAMAGED_QUEUE = (
         "a `JoiningSession`'s `after_commit` listeners wait for oncekey's commit, but the session's {name!r} has "
         "changed since `commit_or_flush`. They could miss work or act on an abandoned write, so nothing was committed. "

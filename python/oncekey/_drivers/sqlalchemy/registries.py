@@ -3,11 +3,12 @@
 It recognizes only those that a registry has handed out since this module was imported.
 """
 
+import inspect
 import os
 from contextlib import suppress
 from contextvars import Context
 from threading import current_thread
-from typing import Any
+from typing import Any, TypeGuard
 
 from sqlalchemy.orm import Session
 from sqlalchemy.util import ScopedRegistry, ThreadLocalRegistry
@@ -19,15 +20,20 @@ _SLOT = "_oncekey_registry_slot"
 
 def unwrap(source: Any) -> Session | None:
     """Returns the synchronous session behind a registry, an asynchronous session or a proxy, or None for a mock."""
-    if isinstance(source, Session):
+    if _is_real(source):
         return source
     if isinstance(registry := getattr(source, "registry", None), ScopedRegistry):
         source = registry()
     session = getattr(source, "sync_session", source)
-    if not isinstance(session, Session):
-        # A proxy passes this lookup on, and returns a method that is bound to its session.
-        session = getattr(getattr(session, "in_transaction", None), "__self__", None)
-    return session if isinstance(session, Session) else None
+    if not _is_real(session) and hasattr(session, "in_transaction"):
+        # A proxy passes this lookup on, and returns a method that is bound to its session, or a wrapper of that method.
+        session = getattr(inspect.unwrap(session.in_transaction), "__self__", None)
+    return session if _is_real(session) else None
+
+
+def _is_real(session: object) -> TypeGuard[Session]:
+    """Unlike `isinstance`, this is false for a mock or a proxy that only claims the class."""
+    return issubclass(type(session), Session)
 
 
 def is_thread_local(session: Session) -> bool:
