@@ -617,6 +617,21 @@ def test_callbacks_read_what_was_committed_despite_a_rollback(
     assert (shop.post().status_code, shop.balance(), seen) == (200, 800, [(1, 900), (1, 800), (1, 800)])
 
 
+def test_callback_reads_a_collection_that_has_grown_since_an_earlier_commit(shop: Shop, units: Any) -> None:
+    def handler(_: Session) -> None:
+        with units(expire_on_commit=False) as unit:
+            wallet = unit.get_one(Wallet, 1)
+            for order_id in (1, 2):
+                wallet.orders.append(Order(id=order_id))
+                commit_or_flush(unit, then=lambda: seen.append(len(wallet.orders)))
+            unit.scalar(COUNT)
+            unit.rollback()
+
+    seen = []
+    shop.serve(handler)
+    assert (shop.post().status_code, seen) == (200, [1, 2])
+
+
 @pytest.mark.parametrize(("commits", "tenant"), [(True, "unit"), (False, "route")])
 def test_set_local_outlasts_only_a_unit_that_commits(shop: Shop, units: Any, commits: bool, tenant: str) -> None:
     select_tenant = "SELECT set_config('app.tenant', 'unit', true)"

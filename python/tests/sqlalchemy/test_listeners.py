@@ -85,6 +85,28 @@ def test_cache_may_grow_after_the_commit(shop: Shop, units: Any, is_protected: b
 
 
 @with_and_without_oncekey
+def test_each_transaction_may_set_a_dictionary_anew(shop: Shop, units: Any, is_protected: bool) -> None:
+    sent = send_jobs_after_commit(units, "after_rollback")
+    event.listen(units, "after_begin", lambda unit, *_: unit.info.update(audit={"began": object()}))
+    run_service(shop, units, lambda unit: (unit.refresh(place(unit)), place(unit, 2)), is_protected=is_protected)
+    assert (shop.orders(), sent) == ([1, 2], [1, 2])
+
+
+def test_each_flush_may_clear_a_cache_of_the_routes_own_session(shop: Shop) -> None:
+    def handler(db: Session) -> None:
+        event.listen(db, "after_commit", lambda _: None)
+        event.listen(db, "after_transaction_end", lambda *_: db.info.pop("cache", None))
+        for order_id in (1, 2):
+            db.add(Order(id=order_id))
+            db.flush()
+            db.info["cache"] = {"price": 3}
+            commit_or_flush(db)
+
+    shop.serve(handler)
+    assert (shop.post().status_code, shop.orders()) == (200, [1, 2])
+
+
+@with_and_without_oncekey
 def test_application_may_take_over_its_queue(shop: Shop, units: Any, is_protected: bool) -> None:
     sent = send_jobs_after_commit(units, "after_rollback")
     run_service(

@@ -77,7 +77,7 @@ class Refusal(Enum):
         "savepoint around it"
     )
     EMPTIED_QUEUE = (
-        "the session's `after_commit` listeners wait for oncekey's commit, but another listener has emptied its "
+        "the session's `after_commit` listeners wait for oncekey's commit, but a rollback listener has emptied its "
         "{name!r} since `commit_or_flush`. They could miss work, so nothing was committed. Move each `begin_nested` "
         "before the first `commit_or_flush`, or move that work into `then`"
     )

@@ -3,7 +3,6 @@
 It recognizes only those that a registry has handed out since this module was imported.
 """
 
-import inspect
 import os
 from contextlib import suppress
 from contextvars import Context
@@ -25,9 +24,10 @@ def unwrap(source: Any) -> Session | None:
     if isinstance(registry := getattr(source, "registry", None), ScopedRegistry):
         source = registry()
     session = getattr(source, "sync_session", source)
-    if not _is_real(session) and hasattr(session, "in_transaction"):
+    if not _is_real(session):
         # A proxy passes this lookup on, and returns a method that is bound to its session, or a wrapper of that method.
-        session = getattr(inspect.unwrap(session.in_transaction), "__self__", None)
+        method = getattr(session, "in_transaction", None)
+        session = getattr(getattr(method, "__wrapped__", method), "__self__", None)
     return session if _is_real(session) else None
 
 
