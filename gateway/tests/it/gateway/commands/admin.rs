@@ -103,8 +103,10 @@ async fn resolving_as_completed_replays_given_response() {
         ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("path should be valid")];
     let dry_run = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
     let retry_message = "The next retry gets the given response (status 201).";
-    let expected =
-        json!({ "matched": 1, "changed": 0, "ids": [id], "has_more": false, "retry_message": retry_message });
+    let expected = json!({
+        "matched": 1, "changed": 0, "ids": [id], "has_more": false, "retry_message": retry_message,
+        "unknown": 1, "unfinished": 0,
+    });
     assert_eq!(stdout_json(&dry_run), expected);
     assert_eq!(gateway.send(&order("lost")).await.status, 504);
 
