@@ -1067,7 +1067,8 @@ class OutsideTestCase(Requests, TransactionTestCase):
 
         with override_settings(ROOT_URLCONF=(path("", parse_first),)):
             for encoding, problem in [("latin-1", "key-invalid"), ("utf-8", None)]:
-                assert self.client.post("/", {"id": "Müller".encode(encoding)}).get("Oncekey-Problem") == problem
+                response = self.client.post("/", {"id": ["Müller".encode(encoding)]})
+                assert response.get("Oncekey-Problem") == problem, response.content
 
     def test_chunked_upload_that_breaks_off_leaves_the_key_free(self) -> None:
         variables = {"wsgi.input": mock.Mock(read=mock.Mock(side_effect=OSError)), "wsgi.input_terminated": True}
