@@ -39,7 +39,7 @@ def check(session: Session, action: Action) -> SessionState:
         if session.in_transaction():
             adapter.add_unit(session)
         elif session.autobegin:
-            session.begin()  # Its listener comes back here.
+            session.begin()  # `after_transaction_create` calls this function again, which then adds the unit.
     elif role in _SEPARATE and decide(role, caller, Action.WRITE) is not Permission.ALLOW:
         guard_statements(session)
     return state

@@ -30,7 +30,7 @@ class Role(Enum):
     """A `JoiningSession` with a connection of its own. It has begun too early for any transaction of oncekey's."""
 
     REFUSED = auto()
-    """Like `EARLY`, but its writes would belong to an operation that has ended.
+    """Like `EARLY`, it may read. Its writes are refused, because they would belong to an operation that has ended.
 
     It still had changes when that operation ended, or it lost a lock with that operation's commit.
     """
@@ -54,7 +54,8 @@ class Caller(Enum):
     LEFTOVER = auto()
     """In a task, a thread or a dependency that goes on after its operation has rolled back.
 
-    For a plain session, this applies only if it was that route's own.
+    For a plain session, this applies only if it was that route's own. A `JoiningSession` in a later task that has
+    only inherited the context is `OUTSIDE`, once the handler's own tasks have ended (`leftovers.py`).
     """
 
     ABANDONED = auto()
