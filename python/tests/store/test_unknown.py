@@ -210,6 +210,10 @@ def test_invalid_resolution_changes_nothing(database: Database, engine: Engine) 
         ("completed", {"status": 201, "headers": {"a": "b\nc: d"}}, '"headers" must be'),
         ("completed", {"status": 201, "headers": {"Location": "/заказы/7/"}}, "'Location' is not ASCII"),
         ("completed", {"status": 201, "body": "", "headers": {"Link": ["</a>", "</é>"]}}, "'Link' is not ASCII"),
+        ("completed", {"status": 201, "headers": {"Content-Type": "a/b", "content-TYPE": "c/d"}}, "one Content-Type"),
+        ("completed", {"status": 201, "body": "", "headers": {"content-type": ["a/b", "c/d"]}}, "one Content-Type"),
+        ("completed", {"status": 201, "headers": {"Location": "/a", "location": ["/b"]}}, "one Location"),
+        ("completed", {"status": 201, "headers": {"etag": ['"a"', '"b"']}}, "one ETag"),
     ]:
         with pytest.raises(ValueError, match=message):
             oncekey.resolve(engine, operation, outcome, **{"reason": "checked", **arguments})
