@@ -1,11 +1,11 @@
 // Finds and resolves operations in Django's admin. See tests/it/exactly_once/django_admin.rs.
 //
-// Usage: node django_admin.cjs URL SCREENSHOT_DIRECTORY [SCENARIO]
+// Usage: node django_admin.cjs URL SCREENSHOT_DIRECTORY SCENARIO...
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
 
-const [url, screenshots, only] = process.argv.slice(2);
+const [url, screenshots, ...names] = process.argv.slice(2);
 const screenshot = (page, name) => page.screenshot({ path: `${screenshots}/django-admin-${name}.png`, fullPage: true });
 const row = (page, path) => page.locator("#result_list tbody tr", { hasText: path });
 
@@ -60,7 +60,7 @@ async function eachWay(context) {
   await page.getByText("Retries get your response").waitFor();
 
   await confirm(stale, "no payment");
-  await stale.getByText("Your resolution was not saved").waitFor();
+  await stale.getByRole("alert").filter({ hasText: /as completed was saved.*changed nothing/s }).waitFor();
   assert.match(await stale.locator("#state").innerText(), /is completed.*status 201/);
   await screenshot(stale, "stale");
 
@@ -111,6 +111,62 @@ async function backAfterResolving(context) {
   await screenshot(page, "back");
   await page.goBack();
   await page.getByText("No unknown operation matches").waitFor();
+}
+
+async function reloadAfterCorrecting(context) {
+  const id = (await pay("cem", 500, "unknown")).headers.get("Oncekey-Operation-Id");
+  const page = await signIn(context, "ada");
+  await row(page, "/carts/500/pay").getByRole("link", { name: "It took effect" }).click();
+  await page.getByLabel("Status").fill("201");
+  await page.getByLabel("Headers").fill("Content-Type: application/json\ncontent-type: text/plain");
+  await confirm(page, "order 5 is paid");
+  await page.locator("#errors", { hasText: "only one Content-Type" }).waitFor();
+  await screenshot(page, "second-content-type");
+  await page.getByLabel("Headers").fill("Content-Type: text/plain");
+  await confirm(page, "order 5 is paid");
+  await page.getByText("Retries get your response").waitFor();
+
+  // The browser has not cached the page with the error. It shows a page of its own, whose reload sends the invalid form.
+  await assert.rejects(page.goBack(), /ERR_CACHE_MISS/);
+  await page.waitForURL("chrome-error://chromewebdata/");
+  await page.reload();
+  const text = await page.locator("#main").innerText();
+  await screenshot(page, "reloaded");
+  assert.doesNotMatch(text, /was not saved/);
+  assert.match(text, new RegExp(`Your earlier resolution as completed was saved.*${id} is completed`, "s"));
+}
+
+// Prints the command that each page offers for finding out who resolved an operation. The Rust test runs them.
+async function auditCommands(context) {
+  const id = (await pay("dora", 600, "unknown")).headers.get("Oncekey-Operation-Id");
+  const page = await signIn(context, "ada");
+  const printCommand = async (name) => {
+    const text = await page.locator("#main").innerText();
+    assert.match(text, /oncekey records audit/, `the page "${name}" has the command`);
+    console.log(await page.locator("code", { hasText: "oncekey records audit" }).innerText());
+    await screenshot(page, `audit-${name}`);
+  };
+  await row(page, "/carts/600/pay").getByRole("link", { name: "It took effect" }).click();
+  await page.getByLabel("Status").fill("503");
+  await page.getByLabel("Body").fill("{}");
+  await confirm(page, "the provider was down");
+  await page.getByText("Retries get your response").waitFor();
+  await printCommand("list");
+
+  await page.goBack();
+  await printCommand("changed");
+
+  // An operation that was resolved with a 5xx can be resolved again, so its form shows a resolved operation too.
+  await page.getByRole("link", { name: "Check it again" }).click();
+  await page.getByRole("link", { name: "It had no effect" }).click();
+  await page.locator("#consequence").waitFor();
+  await printCommand("form");
+  await confirm(page, "no payment");
+
+  await page.getByText(`${id} is resolved as failed`).waitFor();
+  await page.setViewportSize({ width: 390, height: 800 });
+  await printCommand("phone-lookup");
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
 }
 
 async function doubleClick(context) {
@@ -174,16 +230,26 @@ async function longScope(context) {
   assert.equal(await overflow("html"), 0);
 }
 
+const scenarios = {
+  eachWay,
+  oneCustomer,
+  backAfterResolving,
+  reloadAfterCorrecting,
+  auditCommands,
+  doubleClick,
+  headerOutsideAscii,
+  longScope,
+};
+
 (async () => {
   const browser = await launch();
   try {
-    for (const scenario of [eachWay, oneCustomer, backAfterResolving, doubleClick, headerOutsideAscii, longScope]) {
-      if (only && scenario.name !== only) continue;
+    for (const name of names) {
       const context = await browser.newContext();
       const errors = [];
       context.on("weberror", (error) => errors.push(error.error().message));
       context.on("response", (response) => response.status() >= 400 && errors.push(response.url()));
-      await scenario(context);
+      await scenarios[name](context);
       assert.deepEqual(errors.filter((error) => !error.endsWith("/favicon.ico")), []);
       await context.close();
     }

@@ -94,7 +94,7 @@ class Result:
     count: int = 0  # How many there are on all pages.
     similar_count: int = 0  # How many looser matches were left out.
     unlisted: list[dict[str, Any]] = field(default_factory=list)  # A few matching records that cannot be resolved.
-    is_lookup: bool = False  # Whether the search named a record by its ID, so that nothing else was searched.
+    lookup_id: str | None = None  # The ID by which the search named a record, so that nothing else was searched.
     can_read_table: bool = True  # A role without that privilege finds only what `list_unknown` returns.
 
 
@@ -126,8 +126,8 @@ def _describe_one(record: dict[str, Any]) -> Result:
     if is_error or record["state"] == "unknown":
         operations = _decode_operations(*_fetch(_LISTED, record["claim_no"], is_error, record["id"]))
         if operations:
-            return Result(operations, count=1, is_lookup=True)
-    return Result(unlisted=[record], is_lookup=True)
+            return Result(operations, count=1, lookup_id=record["id"])
+    return Result(unlisted=[record], lookup_id=record["id"])
 
 
 def _fetch(statement: str, *parameters: object) -> Sequence[Any]:

@@ -5,9 +5,11 @@ Only the admin imports this module. To add the page to another site, call
 """
 
 import json
+from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Any
+from hashlib import sha256
+from typing import TYPE_CHECKING, Any, TypedDict
 from urllib.parse import urlencode
 
 from django import forms
@@ -20,9 +22,12 @@ from django.db import Error, connections, models, transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, re_path, reverse
+from django.utils.text import capfirst
 
 import oncekey
 from oncekey._errors import describe, describe_cause
+from oncekey._store.unknown import check_single_headers
+from oncekey.django._commands import commands_for
 from oncekey.django._search import PAGE_SIZE, parse_query, readable, search
 from oncekey.django._settings import configuration
 
@@ -53,6 +58,17 @@ class UnknownOperation(models.Model):
 
 class _StaleError(Exception):
     """The operation has changed since the operator saw it."""
+
+
+class _NoReceiptError(Exception):
+    """The operator has not resolved this version of the operation on the page."""
+
+
+class _Receipt(TypedDict):
+    """What the page saves together with a resolution, because the site's role may be unable to read the audit log."""
+
+    outcome: str
+    digest: str  # A hash of the form's values, which tells a repeated form from another one.
 
 
 class _FailedForm(forms.Form):
@@ -89,8 +105,11 @@ class _CompletedForm(_FailedForm):
         # Reject two headers of a copied response. One could hand over a session, and the other misdescribes this body.
         if headers.keys() & {"set-cookie", "content-encoding"}:
             raise forms.ValidationError("Remove Set-Cookie and Content-Encoding, which fit only the original response.")
-        if any(len(headers.get(name, ())) > 1 for name in ("content-type", "location")):
-            raise forms.ValidationError("A response can have only one Content-Type and one Location.")
+        # Check this before `resolve` does. `clean_body` would otherwise blame the body for not having the first type.
+        try:
+            check_single_headers(headers)
+        except ValueError as error:
+            raise forms.ValidationError(f"{capfirst(str(error))}.") from None
         return headers
 
     def clean_body(self) -> str | None:
@@ -162,6 +181,7 @@ class UnknownOperationAdmin(_ModelAdmin):
         number = Paginator(range(2**31), PAGE_SIZE).get_page(request.GET.get("page")).number
         try:
             result = context["result"] = search(typed, page=number, **options)
+            context["commands"] = commands_for(result.lookup_id)
         except (oncekey.ConfigurationError, Error) as error:
             return self._render(request, "oncekey/unknown_operations.html", {**context, "error": describe(error)})
         context["page"] = Paginator(range(result.count), PAGE_SIZE).get_page(number)
@@ -179,12 +199,18 @@ class UnknownOperationAdmin(_ModelAdmin):
         context["needs_key"] = config.covers(request.path_info) and config.settings.requires_key("POST")
         # Compare the cause that the form showed too, because an attempt that outlasts its lease can still change it.
         seen = (operation_id, version, request.POST.get("cause"))
+        operator = request.user.get_username()
         try:
             with suppress(_StaleError):
-                if form.is_valid() and (message := _submit(form, seen, outcome, request.user.get_username())):
+                if form.is_valid() and (message := _submit(form, seen, outcome, operator)):
                     return self._back_to_list(request, message)
                 context["operation"] = _shown(vars(_find(*seen)))
+                context["commands"] = commands_for(operation_id)
                 return self._render(request, "oncekey/resolve_operation.html", context)
+            # Find out whether the operator made the change. After Back and a reload, a browser sends a rejected form
+            # again, and the page would otherwise say that a resolution was not saved although its correction was.
+            if form.is_bound:
+                context["saved_outcome"] = _saved_outcome(operation_id, version, operator)
             return self._render_present_state(request, operation_id, context)
         except (oncekey.OncekeyError, Error) as error:
             context["error"] = describe(error)
@@ -196,8 +222,8 @@ class UnknownOperationAdmin(_ModelAdmin):
         A redirect to the list would keep the browser's Back button from ever getting past this URL.
         """
         result = search(operation_id, include_errors=False)
-        record = _shown_record(result.unlisted[0]) if result.is_lookup and result.unlisted else None
-        state = {"result": result, "record": record, "namespace": configuration().settings.namespace}
+        record = _shown_record(result.unlisted[0]) if result.lookup_id and result.unlisted else None
+        state = {"result": result, "record": record, "commands": commands_for(operation_id)}
         context = {**context, **state, "title": "This operation has changed"}
         return self._render(request, "oncekey/changed_operation.html", context)
 
@@ -255,25 +281,48 @@ def _submit(form: _FailedForm, seen: tuple[str, str, str | None], outcome: str, 
     """Resolves the operation `seen` with a valid form. Returns a message, or None after adding an error to the form."""
     arguments = {name: value for name, value in form.cleaned_data.items() if name != "is_confirmed"}
     try:
-        is_first = _resolve(*seen, outcome=outcome, operator=operator, **arguments)
+        is_first = _resolve(*seen, outcome, operator, **arguments)
     except ValueError as error:
         form.add_error(None, f"Nothing was changed, because {error}.")
         return None
     return (_RESOLVED[outcome] if is_first else _REPEATED).format(id=seen[0], outcome=outcome)
 
 
-def _resolve(operation_id: str, version: str, cause: str | None, **arguments: Any) -> bool:
-    """Calls `oncekey.resolve` once, however often a form is sent. Returns whether this was the first time."""
+def _resolve(operation_id: str, version: str, cause: str | None, outcome: Any, operator: str, **arguments: Any) -> bool:
+    """Calls `oncekey.resolve` once, however often a form is sent. Returns whether this was the first time.
+
+    Raises `_StaleError` if anything but this same form has changed the operation.
+    """
+    receipt = _Receipt(outcome=outcome, digest=sha256(repr(arguments).encode()).hexdigest())
     is_first = False
 
-    def apply(database: object) -> None:
+    def apply(database: object) -> _Receipt:
         nonlocal is_first
         is_first = True
-        if not oncekey.resolve(database, _find(operation_id, version, cause), **arguments):
+        if not oncekey.resolve(database, _find(operation_id, version, cause), outcome, operator=operator, **arguments):
             raise _StaleError
+        return receipt
 
-    # After a double click, the browser shows only the second response. Without `once`, that request would find the
-    # operation changed, and report that nothing was done. `once` stores only a hash of a key that is bytes.
-    key, database = repr((operation_id, version, arguments)).encode(), connections[configuration().alias]
-    oncekey.once(database, apply, scope="Django's admin", key=key, join=True, sweep_interval=None)
+    # After a double click, the browser shows only the second response. Without the receipt, that request would find the
+    # operation changed, and report that nothing was done.
+    if _once(apply, operation_id, version, operator) != receipt:
+        raise _StaleError
     return is_first
+
+
+def _saved_outcome(operation_id: str, version: str, operator: str) -> str | None:
+    """Returns the outcome as which `operator` has resolved this version on the page, if any. It changes nothing."""
+
+    def give_up(_database: object) -> _Receipt:
+        raise _NoReceiptError  # Raise instead of returning, or `once` would save the result as a receipt.
+
+    with suppress(_NoReceiptError):
+        return _once(give_up, operation_id, version, operator)["outcome"]
+    return None
+
+
+def _once(function: Callable[[object], _Receipt], operation_id: str, version: str, operator: str) -> _Receipt:
+    """Returns the operator's receipt for this version. If there is none, calls `function` and saves its result."""
+    key = repr((operation_id, version, operator)).encode()  # `once` stores only a hash of a key that is bytes.
+    database = connections[configuration().alias]
+    return oncekey.once(database, function, scope="Django's admin", key=key, join=True, sweep_interval=None)

@@ -1,11 +1,13 @@
 """A project with Django's admin, and the tests of oncekey's page in it. It needs an empty database.
 
 Without arguments, it runs the tests. With a port, it serves the admin for the browser test, with two superusers.
+The variable `SCHEMA` then names oncekey's schema.
 """
 
 import json
 import os
 import re
+import shlex
 import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +16,7 @@ from datetime import timedelta
 from html import unescape
 from typing import Any
 from unittest import mock
+from urllib.parse import quote
 from uuid import uuid4
 
 import django
@@ -54,7 +57,7 @@ settings.configure(
     TIME_ZONE="UTC",
     DATABASES={"default": {**database, "ATOMIC_REQUESTS": True}},
     PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"],
-    ONCEKEY={"NAMESPACE": "shop", "SWEEP_INTERVAL": None},
+    ONCEKEY={"NAMESPACE": "shop", "SCHEMA": os.environ.get("SCHEMA", "oncekey"), "SWEEP_INTERVAL": None},
 )
 django.setup()
 
@@ -94,6 +97,7 @@ LIST = "/admin/oncekey/unknownoperation/"
 FAILED = {"reason": "no such order", "is_confirmed": "on"}
 COMPLETED = {**FAILED, "status": "201", "headers": "Content-Type: application/json", "body": '{"id": 7}'}
 NOT_SAVED = "Your resolution was not saved"
+SAVED_EARLIER = "Your earlier resolution as {} was saved"
 
 
 def sql(statement: str, *parameters: object) -> list[Any]:
@@ -130,6 +134,12 @@ def id_of(url: str) -> str:
 
 def audit_log() -> list[tuple[str, str]]:
     return sql("SELECT entry #>> '{operator,name}', entry #>> '{change,after}' FROM oncekey.idempotency_audit")
+
+
+def commands(page: Any) -> list[list[str]]:
+    """Returns the words that a shell finds in each of a page's commands, after `oncekey records`."""
+    found = re.findall(r"<code[^>]*>oncekey records ([^<]+)</code>", page.content.decode())
+    return [shlex.split(unescape(command)) for command in found]
 
 
 class Page(TestCase):
@@ -309,12 +319,17 @@ class Page(TestCase):
         sql(f"GRANT USAGE ON SCHEMA oncekey TO {role}")
         sql(f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}")
         sql(f"GRANT ALL ON ALL TABLES IN SCHEMA public TO {role}")
-        sql(f"SET LOCAL ROLE {role}")
+        sql(f"SET LOCAL SESSION AUTHORIZATION {role}")
         assert self.found("7") == {id_of(self.url)}
         self.assertContains(self.client.get(LIST, {"q": running}), "is listed only after its lease")
         for _ in range(2):
             self.assertContains(self.client.post(f"{self.url}failed/", FAILED, follow=True), "resolved as failed")
-        self.assertContains(self.client.get(f"{self.url}failed/"), "does not have an unknown outcome now")
+        page = self.client.get(f"{self.url}failed/")
+        self.assertContains(page, "does not have an unknown outcome now")
+        self.assertContains(page, "PGUSER")
+        show, audit = commands(page)
+        assert (show[:2], show[2:]) == (["show", id_of(self.url)], audit[2:])
+        assert "@" not in audit[3], "the commands would fail with this role"
         record_error("charged", "1 hour")
         self.assertContains(
             self.client.post(self.error_links("/charged")[1], FAILED, follow=True), "resolved as failed"
@@ -347,10 +362,40 @@ class Page(TestCase):
         self.assertNotContains(self.client.post(url, COMPLETED, follow=True), "more than once")
         repeat = self.client.post(url, COMPLETED, follow=True)
         self.assertContains(repeat, "was resolved as completed when you first sent this form")
-        self.assertContains(self.client.post(url, {**COMPLETED, "body": "8"}), NOT_SAVED)
+        self.assertContains(self.client.post(url, {**COMPLETED, "body": "8"}), SAVED_EARLIER.format("completed"))
         self.client.force_login(User.objects.create_superuser("bob"))
         self.assertContains(self.client.post(url, COMPLETED), NOT_SAVED)
         assert audit_log() == [("ada", "completed")]
+
+    def test_rejected_form_that_is_sent_again_does_not_deny_its_correction(self) -> None:
+        url = f"{self.url}completed/"
+        rejected_forms = [{**COMPLETED, "body": "{"}, {**COMPLETED, "headers": "Content-Type: text/plain\nLink: é"}]
+        for form in rejected_forms:
+            self.assertContains(self.client.post(url, form), "Nothing was changed")
+        self.client.post(f"{self.url}failed/", FAILED)
+        lose("secret-key")  # A retry has changed the record since, which does not undo the resolution.
+        for form in rejected_forms:
+            page = self.client.post(url, form)
+            self.assertContains(page, SAVED_EARLIER.format("failed"))
+            self.assertNotContains(page, NOT_SAVED)
+        self.client.force_login(User.objects.create_superuser("bob"))
+        for form in rejected_forms:
+            self.assertContains(self.client.post(url, form), NOT_SAVED)
+        assert audit_log() == [("ada", "failed")]
+
+    def test_audit_command_names_the_operation_if_the_page_is_about_one(self) -> None:
+        store = "postgres://{user}@{host}:{port}/".format(**parameters) + database["NAME"]
+        operation_id = id_of(self.url)
+        for page, expected in [
+            (self.client.get(f"{self.url}failed/"), [operation_id]),
+            (self.client.post(f"{self.url}failed/", FAILED, follow=True), []),
+            (self.client.get(f"{self.url}failed/"), [operation_id]),
+            (self.client.get(LIST, {"q": f"ID: {operation_id.upper()}"}), [operation_id]),
+            (self.client.get(LIST, {"q": "7", "status": "5xx"}), []),
+        ]:
+            [(*start, url, namespace)] = commands(page)
+            assert (start, namespace) == (["audit", *expected, "--store"], "--namespace=shop")
+            assert url.partition("?")[0] == store
 
     def test_database_error_keeps_the_form_and_claims_no_result(self) -> None:
         sql("ALTER TABLE oncekey.idempotency_keys RENAME TO gone")
@@ -409,7 +454,7 @@ class Page(TestCase):
         self.assertContains(self.client.get(failed), "On a resumable route, first undo")
         still_an_error = {**COMPLETED, "status": "500"}
         self.assertContains(self.client.post(completed, still_an_error, follow=True), "Retries get your response")
-        self.assertContains(self.client.post(failed, FAILED), NOT_SAVED)
+        self.assertContains(self.client.post(failed, FAILED), SAVED_EARLIER.format("completed"))
         self.assertContains(self.client.post(self.error_links("/charged")[1], FAILED, follow=True), "retry executes it")
         assert audit_log() == [("ada", "completed"), ("ada", "failed")]
 
@@ -438,6 +483,8 @@ class Page(TestCase):
             ({"headers": "Content-Type: text/plain; charset=iso-8859-1", "body": "€"}, "has characters that"),
             ({"headers": "Content-Type: text/plain; charset=hex", "body": "é"}, "is unknown"),
             ({"headers": "Content-Type: text/plain\nContent-Type: text/csv"}, "only one Content-Type"),
+            ({"headers": "Content-Type: application/json\nCONTENT-type : a/b", "body": "a"}, "only one Content-Type"),
+            ({"headers": "Content-Type: text/plain\nLocation: /a\nlocation: /b"}, "only one Location"),
             ({"status": "204"}, "has no body"),
         ]:
             page = self.client.post(f"{self.url}completed/", {**COMPLETED, **change}).content.decode()
@@ -471,10 +518,10 @@ class Page(TestCase):
                 self.client.post(f"{self.url}completed/", COMPLETED),
             ):
                 self.assertContains(page, state)
-                self.assertContains(page, f"oncekey records audit {id_of(self.url)} --namespace shop")
+                self.assertContains(page, f"oncekey records audit {id_of(self.url)} --store")
                 assert (NOT_SAVED.encode() in page.content) == (page.request["REQUEST_METHOD"] == "POST")
 
-        self.client.post(f"{self.url}failed/", FAILED)
+        oncekey.resolve(connection, *oncekey.list_unknown(connection), "failed", reason="no such order")
         assert_state("has failed. The next retry")
         start("secret-key")
         assert_state("is still running")
@@ -569,6 +616,19 @@ class Commit(unittest.TestCase):
         response = client.post(self.url, FAILED)
         assert b"is resolved" not in client.get(LIST).content
         assert b"may or may not have been saved" in response.content
+
+    def test_audit_command_is_quoted_and_has_no_secret(self) -> None:
+        role = f"o'n <b>$(id)@{uuid4().hex}"
+        sql(f'CREATE ROLE "{role}" LOGIN SUPERUSER')
+        self.addCleanup(sql, f'DROP ROLE "{role}"')
+        tls = {"sslmode": "allow", "sslrootcert": "/a b/ca.pem", "sslpassword": "hunter2"}
+        with mock.patch.dict(parameters, user=role, password="hunter2", **tls), closing(connections["default"]):
+            connection.close()
+            page = self.signed_in().get(LIST)
+        store = f"postgres://{quote(role)}@{parameters['host']}:{parameters['port']}/{database['NAME']}"
+        store += "?sslmode=allow&sslrootcert=/a%20b/ca.pem"
+        assert f"oncekey records audit --store '{store}' --namespace=shop<" in unescape(page.content.decode())
+        assert b"hunter2" not in page.content
 
     def test_overlapping_repeats_both_get_the_result(self) -> None:
         def send(client: Client) -> bytes:
