@@ -1,4 +1,4 @@
-"""What the two FastAPI applications have in common. See `orders.py`."""
+"""What the FastAPI applications have in common. See `orders.py`."""
 
 import hashlib
 import os

@@ -5,7 +5,8 @@ Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders:
 - `none`;
 - `transactional` or `at-most-once`, the modes of oncekey;
 - `handwritten-transactional` or `handwritten-at-most-once`, a table of keys with the same guarantee;
-- for FastAPI, also `fastapi-idempotency` or `idemgate`.
+- for FastAPI, also `fastapi-idempotency` or `idemgate`;
+- `dbos`, which only `dbos_app.py` has.
 
 None of them sweeps, because no record expires during a run.
 """
