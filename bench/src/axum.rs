@@ -14,9 +14,6 @@ use crate::{Result, workspace};
 
 const PACKAGE: &str = "oncekey-bench-axum";
 
-/// The size of the application's pool, which is sqlx's default.
-pub(crate) const POOL_SIZE: usize = 10;
-
 /// Builds the application and returns its path.
 pub(crate) fn build() -> Result<PathBuf> {
     Ok(workspace::build(&["--package", PACKAGE])?.join(PACKAGE))
@@ -26,19 +23,13 @@ pub(crate) fn build() -> Result<PathBuf> {
 pub(crate) async fn start(program: &Path, keys: &str) -> Result<Target> {
     let database = Database::start(Store::Postgres)?;
     let address = database.postgres()?.address();
-    start_with(program, keys, database, address, POOL_SIZE).await
+    start_with(program, keys, database, address).await
 }
 
 /// Like [`start`], with a `database` that the application reaches at `address`.
-pub(crate) async fn start_with(
-    program: &Path,
-    keys: &str,
-    database: Database,
-    address: SocketAddr,
-    pool_size: usize,
-) -> Result<Target> {
+pub(crate) async fn start_with(program: &Path, keys: &str, database: Database, address: SocketAddr) -> Result<Target> {
     let url = PostgresServer::url_at(address, POSTGRES_DATABASE);
-    let server = Server::start(Command::new(program).args([&url, &pool_size.to_string(), keys])).await?;
+    let server = Server::start(Command::new(program).args([&url, keys])).await?;
     server.check_retry(keys != NONE.keys).await.map_err(|error| format!("{keys}: {error}"))?;
     database.postgres()?.execute(POSTGRES_DATABASE, "TRUNCATE orders").await?;
     Ok(Target::new(server, database))

@@ -51,22 +51,6 @@ pub(crate) enum Database {
     Redis(RedisServer),
 }
 
-/// The space that a store uses, in bytes. Values that do not apply to a store are NaN.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Usage {
-    /// The size of the whole database, including indexes and free space. For Redis, this is memory.
-    pub(crate) size: f64,
-    /// The amount written to PostgreSQL's write-ahead log.
-    pub(crate) log: f64,
-}
-
-impl Usage {
-    /// Returns the growth since `earlier`, divided by the number of requests that caused it.
-    pub(crate) fn per_request(self, earlier: Self, requests: u64) -> Self {
-        Self { size: (self.size - earlier.size) / requests as f64, log: (self.log - earlier.log) / requests as f64 }
-    }
-}
-
 impl Database {
     pub(crate) fn start(store: Store) -> Result<Self> {
         Ok(match store {
@@ -111,20 +95,14 @@ impl Database {
         })
     }
 
-    pub(crate) async fn usage(&self) -> Result<Usage> {
+    /// Returns the bytes that SQLite uses on disk, including indexes and free space, or that Redis uses in memory.
+    pub(crate) fn size(&self) -> Result<f64> {
         match self {
-            Self::Memory => Ok(Usage { size: f64::NAN, log: f64::NAN }),
+            Self::Memory | Self::Postgres(_) => Err("the store must be SQLite or Redis".into()),
             Self::Sqlite { file, .. } => {
                 // This is the size that the file has after a checkpoint.
                 let sql = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
-                let size = rusqlite::Connection::open(file)?.query_row(sql, [], |row| row.get(0))?;
-                Ok(Usage { size, log: f64::NAN })
-            }
-            Self::Postgres(server) => {
-                let size = server.number(POSTGRES_DATABASE, "SELECT pg_database_size(current_database())").await?;
-                let log =
-                    server.number(POSTGRES_DATABASE, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8").await?;
-                Ok(Usage { size: size as f64, log: log as f64 })
+                Ok(rusqlite::Connection::open(file)?.query_row(sql, [], |row| row.get(0))?)
             }
             Self::Redis(server) => {
                 let info = server.command(&["INFO", "memory"])?;
@@ -133,8 +111,7 @@ impl Database {
                     Ok(value.ok_or_else(|| format!("Redis does not report {name}"))?.parse()?)
                 };
                 // The buffers of clients and of the append-only file do not hold records.
-                let size = field("used_memory")? - field("mem_clients_normal")? - field("mem_aof_buffer")?;
-                Ok(Usage { size, log: f64::NAN })
+                Ok(field("used_memory")? - field("mem_clients_normal")? - field("mem_aof_buffer")?)
             }
         }
     }

@@ -38,9 +38,6 @@ pub(crate) const DRIVERS: [Protection; 5] = [
     Protection { name: "**deadpool, library**", keys: "deadpool-library", compared_with: Some(DEADPOOL) },
 ];
 
-pub(crate) const UNPREPARED: Protection =
-    Protection { name: "**deadpool, library, unprepared**", keys: "deadpool-library-unprepared", compared_with: None };
-
 /// The transactional variants of the axum application, which differ in what a duplicate does while its key is taken.
 pub(crate) const DUPLICATE_HANDLING: [Protection; 3] = [
     Protection { name: "Handwritten table that waits", keys: TRANSACTIONAL, compared_with: None },
@@ -60,8 +57,10 @@ pub(crate) const HANDWRITTEN_AND_ONCEKEY: [Protection; 4] = [
     Protection { name: "**oncekey, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
 ];
 
-/// Only the FastAPI applications have these.
-pub(crate) const OTHER_LIBRARIES: [Protection; 2] = [
+/// The other libraries that are middleware. They do not use the application's driver, so one application shows their cost.
+pub(crate) const MIDDLEWARE: [Protection; 2] = [
     Protection { name: "fastapi-idempotency", keys: "fastapi-idempotency", compared_with: Some(AT_MOST_ONCE) },
     Protection { name: "idemgate", keys: "idemgate", compared_with: Some(AT_MOST_ONCE) },
 ];
+
+pub(crate) const DBOS: Protection = Protection { name: "DBOS", keys: "dbos", compared_with: Some(TRANSACTIONAL) };

@@ -27,7 +27,7 @@ pub(crate) const ASYNCPG: Application = Application {
     name: "asyncpg",
     arguments: "uvicorn asyncpg_app:app --no-access-log --timeout-keep-alive=60 --port=",
 };
-const SQLALCHEMY: Application = Application {
+pub(crate) const SQLALCHEMY: Application = Application {
     name: "SQLAlchemy",
     arguments: "uvicorn sqlalchemy_app:app --no-access-log --timeout-keep-alive=60 --port=",
 };
@@ -36,6 +36,10 @@ pub(crate) const DJANGO: Application = Application {
     arguments: "gunicorn django_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
 };
 pub(crate) const APPLICATIONS: [Application; 3] = [ASYNCPG, SQLALCHEMY, DJANGO];
+
+/// The SQLAlchemy application, with its handler written as a DBOS workflow.
+pub(crate) const SQLALCHEMY_ON_DBOS: Application =
+    Application { arguments: "uvicorn dbos_app:app --no-access-log --timeout-keep-alive=60 --port=", ..SQLALCHEMY };
 
 /// The realistic application. Its two forms are named after their connections to PostgreSQL.
 pub(crate) const SHOP: Application = Application {

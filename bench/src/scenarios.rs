@@ -8,6 +8,5 @@ pub(crate) mod memory;
 pub(crate) mod python_instructions;
 pub(crate) mod python_memory;
 pub(crate) mod retry_storm;
-pub(crate) mod soak;
 pub(crate) mod storage;
 pub(crate) mod throughput;

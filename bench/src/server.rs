@@ -35,13 +35,8 @@ impl Server {
         Self::start(command.args(["serve-baseline", &upstream.to_string(), store])).await
     }
 
-    /// Starts the gateway with default settings, except for those in `env`.
-    pub(crate) async fn gateway(
-        program: &Path,
-        upstream: SocketAddr,
-        store: &str,
-        env: &[(&str, &str)],
-    ) -> Result<Self> {
+    /// Starts the gateway with default settings.
+    pub(crate) async fn gateway(program: &Path, upstream: SocketAddr, store: &str) -> Result<Self> {
         let (address, admin) = (free_address()?, free_address()?);
         let mut command = Command::new(program);
         command.args(["serve", "--upstream", &format!("http://{upstream}"), "--store", store]);
@@ -53,7 +48,7 @@ impl Server {
         }
         // Raise the time that a request may wait for an outcome, so that a stalled store shows up as
         // latency. An `in-progress` response would count as unexpected and fail the benchmark.
-        command.env("ONCEKEY_DUPLICATE_WAIT", "20s").envs(env.iter().copied());
+        command.env("ONCEKEY_DUPLICATE_WAIT", "20s");
         // Accept SQLite on any file system. If the target directory is on tmpfs, `cargo xtask dist` would fail.
         command.env("ONCEKEY_MIN_GUARANTEE", "best_effort");
         let started = Process::start(&mut command);

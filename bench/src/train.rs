@@ -23,7 +23,7 @@ const CLIENTS: u64 = 48;
 pub(crate) async fn run(program: &Path) -> Result {
     for store in Store::ALL {
         let (upstream, database) = (CountingUpstream::start().await, Database::start(store)?);
-        let mut gateway = Server::gateway(program, upstream.address(), &database.url(), &[]).await?;
+        let mut gateway = Server::gateway(program, upstream.address(), &database.url()).await?;
         let end = Instant::now() + TIME_PER_STORE;
         let mut clients: JoinSet<_> = (0..CLIENTS).map(|id| run_client(gateway.address, id, end)).collect();
         while let Some(result) = clients.join_next().await {

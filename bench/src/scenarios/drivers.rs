@@ -14,10 +14,10 @@ use crate::compare::{Comparison, Config, Workload};
 use crate::database::{Database, POSTGRES_DATABASE, Store};
 use crate::format::{bytes, integer};
 use crate::load::{Keys, Load};
-use crate::protection::{DRIVERS, Protection, UNPREPARED};
+use crate::protection::{DRIVERS, Protection};
 use crate::report::Report;
 use crate::target::Target;
-use crate::{Result, axum, callgrind, link};
+use crate::{Result, axum, link};
 
 const CLIENTS: usize = 64;
 
@@ -27,11 +27,8 @@ const REPLAYED_KEYS: u64 = 1000;
 /// With the relay's own latency, this gives a round trip of about 1 ms.
 const LINK_DELAY: Duration = Duration::from_micros(800);
 
-/// Enough requests for PostgreSQL to cache the plan of every statement.
-const WARM_UP: u64 = 50;
-
 /// Measures throughput and memory, over loopback and over a slower link.
-pub(crate) async fn throughput(config: Config) -> Result<Report> {
+pub(crate) async fn run(config: Config) -> Result<Report> {
     let (program, config) = (axum::build()?, Config { clients: CLIENTS, ..config });
     let mut text = format!("{} Shares are relative to the same driver's handwritten table.\n", config.method());
     for delay in [None, Some(LINK_DELAY)] {
@@ -48,7 +45,7 @@ async fn compare(program: &Path, config: Config, delay: Option<Duration>) -> Res
         let direct = database.postgres()?.address();
         let address = delay.map_or(Ok(direct), |delay| link::start(direct, delay))?;
         round_trips.extend(time_round_trips(address).await?);
-        let target = axum::start_with(program, keys, database, address, axum::POOL_SIZE).await?;
+        let target = axum::start_with(program, keys, database, address).await?;
         Load::execute(replayed, REPLAYED_KEYS).send(target.server.address, CLIENTS).await?;
         targets.push((keys, target));
     }
@@ -93,38 +90,4 @@ async fn time_round_trips(address: SocketAddr) -> Result<Vec<Duration>> {
         durations.push(started.elapsed());
     }
     Ok(durations)
-}
-
-/// Counts PostgreSQL's instructions for a whole request, on a warm connection.
-pub(crate) async fn instructions(quick: bool) -> Result<Report> {
-    let program = axum::build()?;
-    let counted = if quick { 20 } else { 300 };
-    let mut text = "PostgreSQL's instructions on a warm connection, in thousands, including the handler's insert.\n\n\
-        | Protection | New key | Replay |\n|---|---:|---:|\n"
-        .to_owned();
-    for Protection { name, keys, .. } in DRIVERS.into_iter().chain([UNPREPARED]) {
-        // Subtract a run that only warms up, to leave out the cost of starting.
-        let start = count(&program, keys, 0, 0).await?;
-        let totals = [count(&program, keys, counted, 0).await?, count(&program, keys, 0, counted).await?];
-        let [new_key, replay] = totals.map(|total| integer((total - start) / counted as f64 / 1e3));
-        writeln!(text, "| {name} | {new_key} | {replay} |")?;
-    }
-    Ok(Report::new("driver-instructions", text))
-}
-
-/// Returns the instructions of a server that handles the warm-up and these requests, on one connection.
-async fn count(program: &Path, keys: &str, new_keys: u64, replays: u64) -> Result<f64> {
-    let (database, profiles) = callgrind::start_postgres()?;
-    let address = database.postgres()?.address();
-    let target = axum::start_with(program, keys, database, address, 1).await?;
-    let replayed = Keys::repeating(WARM_UP);
-    for load in [
-        Load::execute(replayed, WARM_UP),
-        Load::replay(replayed, WARM_UP + replays),
-        Load::execute(Keys::fresh(), new_keys),
-    ] {
-        load.send(target.server.address, 1).await?;
-    }
-    let profiles = callgrind::stop_postgres(&target.database, &profiles)?;
-    Ok(profiles.iter().map(|profile| profile.instructions().unwrap_or(0) as f64).sum())
 }

@@ -37,7 +37,7 @@ pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
     let mut rows = Vec::new();
     for (name, store) in GATEWAYS {
         let database = Database::start(store)?;
-        targets.push((name, Target::new(Server::gateway(gateway, address, &database.url(), &[]).await?, database)));
+        targets.push((name, Target::new(Server::gateway(gateway, address, &database.url()).await?, database)));
         rows.push((name, UPSTREAM));
     }
     for (name, unprotected, application) in APPLICATIONS {

@@ -76,7 +76,7 @@ pub(crate) async fn run(program: &Path, quick: bool) -> Result<Report> {
     let upstream = CountingUpstream::start().await;
     let store = workspace::data_dir()?;
     let store_url = format!("sqlite:{}", store.path().join("memory.db").display());
-    let Server { process: gateway, address } = Server::gateway(program, upstream.address(), &store_url, &[]).await?;
+    let Server { process: gateway, address } = Server::gateway(program, upstream.address(), &store_url).await?;
     tokio::time::sleep(config.idle_time).await;
     let idle = gateway.memory()?;
 

@@ -1,4 +1,4 @@
-//! Counts what a first request or a replay costs a Python application and its PostgreSQL, with callgrind.
+//! Counts what a first request costs a Python application and its PostgreSQL, with callgrind.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -9,8 +9,10 @@ use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::load::{Clients, Keys, Load};
-use crate::protection::{HANDWRITTEN_AND_ONCEKEY, OTHER_LIBRARIES, Protection};
-use crate::python::{self, APPLICATIONS, ASYNCPG, Application, POOL_SIZE, SHOP, SHOP_WITH_NEW_CONNECTIONS};
+use crate::protection::{DBOS, HANDWRITTEN_AND_ONCEKEY, MIDDLEWARE, Protection};
+use crate::python::{
+    self, ASYNCPG, Application, DJANGO, POOL_SIZE, SHOP, SHOP_WITH_NEW_CONNECTIONS, SQLALCHEMY, SQLALCHEMY_ON_DBOS,
+};
 use crate::report::Report;
 use crate::{Result, workspace};
 
@@ -20,20 +22,6 @@ struct Requests {
     /// Enough to fill the pools and to prepare every statement.
     warm_up: u64,
     counted: u64,
-    are_replays: bool,
-}
-
-impl Requests {
-    /// Returns a load of `count` requests. If they are replays, it first has the application record their responses.
-    async fn prepare(self, clients: &mut Clients, count: u64) -> Result<Load> {
-        const KEYS: u64 = 50;
-        if !self.are_replays {
-            return Ok(Load::execute(Keys::fresh(), count));
-        }
-        let keys = Keys::repeating(KEYS);
-        clients.send(Load::execute(keys, KEYS)).await?;
-        Ok(Load::replay(keys, count))
-    }
 }
 
 /// The costs of one request.
@@ -44,30 +32,26 @@ struct Counts {
 }
 
 pub(crate) async fn minimal(quick: bool) -> Result<Report> {
-    let requests = Requests { warm_up: 100, counted: if quick { 20 } else { 300 }, are_replays: false };
-    Ok(Report::new("python-instructions", minimal_table(requests, &OTHER_LIBRARIES).await?))
-}
-
-pub(crate) async fn replays(quick: bool) -> Result<Report> {
-    let requests = Requests { warm_up: 100, counted: if quick { 20 } else { 300 }, are_replays: true };
-    Ok(Report::new("python-replays", minimal_table(requests, &[]).await?))
-}
-
-async fn minimal_table(requests: Requests, other_libraries: &[Protection]) -> Result<String> {
+    let requests = Requests { warm_up: 100, counted: if quick { 20 } else { 300 } };
     let package = python::build_package()?;
     let mut text = "Instructions are in thousands, and round trips are those to PostgreSQL.\n\n\
         | Application | Protection | Round trips | Python | PostgreSQL |\n|---|---|---:|---:|---:|\n"
         .to_owned();
-    for application in APPLICATIONS {
-        // The other libraries do not use the application's driver, so one application shows their cost.
-        let others = if application.name == ASYNCPG.name { other_libraries } else { &[] };
-        for Protection { name, keys, .. } in HANDWRITTEN_AND_ONCEKEY.iter().chain(others) {
+    let variants: [(Application, &[Protection]); _] = [
+        (ASYNCPG, &HANDWRITTEN_AND_ONCEKEY),
+        (ASYNCPG, &MIDDLEWARE),
+        (SQLALCHEMY, &HANDWRITTEN_AND_ONCEKEY),
+        (SQLALCHEMY_ON_DBOS, &[DBOS]),
+        (DJANGO, &HANDWRITTEN_AND_ONCEKEY),
+    ];
+    for (application, protections) in variants {
+        for Protection { name, keys, .. } in protections {
             let Counts { round_trips, python, postgres } = count(application, keys, &package, requests).await?;
             let [python, postgres] = [python / 1e3, postgres / 1e3].map(integer);
             writeln!(text, "| {} | {name} | {round_trips:.0} | {python} | {postgres} |", application.name)?;
         }
     }
-    Ok(text)
+    Ok(Report::new("python-instructions", text))
 }
 
 pub(crate) async fn realistic(quick: bool) -> Result<Report> {
@@ -78,7 +62,7 @@ pub(crate) async fn realistic(quick: bool) -> Result<Report> {
         .to_owned();
     // A new connection has nothing to warm up, and is slow under Valgrind.
     for (application, warm_up, counted) in [(SHOP, 60, 60), (SHOP_WITH_NEW_CONNECTIONS, 10, 20)] {
-        let requests = Requests { warm_up, counted: if quick { 5 } else { counted }, are_replays: false };
+        let requests = Requests { warm_up, counted: if quick { 5 } else { counted } };
         let mut totals = HashMap::new();
         for Protection { name, keys, compared_with } in HANDWRITTEN_AND_ONCEKEY {
             let Counts { python, postgres, .. } = count(application, keys, &package, requests).await?;
@@ -104,7 +88,7 @@ async fn count(application: Application, keys: &str, package: &Path, requests: R
 
 /// Returns the instructions of the worker per request.
 async fn count_python(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<f64> {
-    let Requests { warm_up, counted, .. } = requests;
+    let Requests { warm_up, counted } = requests;
     let file = workspace::output_dir("callgrind")?.join(format!("{}-{keys}", application.name));
     let mut command = Command::new("valgrind");
     // Otherwise gunicorn's worker takes no commands.
@@ -114,15 +98,12 @@ async fn count_python(application: Application, keys: &str, package: &Path, requ
     let pid = python::worker_id(&target).await?;
 
     let mut clients = Clients::connect(target.server.address, 8).await?;
-    let first_warm_up = requests.prepare(&mut clients, warm_up).await?;
-    let second_warm_up = requests.prepare(&mut clients, warm_up / 2).await?;
-    let load = requests.prepare(&mut clients, counted).await?;
-    clients.send(first_warm_up).await?;
+    clients.send(Load::execute(Keys::fresh(), warm_up)).await?;
     callgrind::control(pid, "instrumentation on")?;
     // oncekey closes idle connections, and opening them again must not count.
-    clients.send(second_warm_up).await?;
+    clients.send(Load::execute(Keys::fresh(), warm_up / 2)).await?;
     callgrind::control(pid, "zero")?;
-    clients.send(load).await?;
+    clients.send(Load::execute(Keys::fresh(), counted)).await?;
     callgrind::control(pid, "dump")?;
     Ok(Profile::read(&file.with_added_extension("1"))?.instructions()? as f64 / counted as f64)
 }
@@ -132,9 +113,7 @@ async fn count_postgres(application: Application, keys: &str, package: &Path, re
     let (database, profiles) = callgrind::start_postgres()?;
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
     let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
-    let mut client = Clients::connect(target.server.address, 1).await?;
-    let load = requests.prepare(&mut client, requests.warm_up + requests.counted).await?;
-    client.send(load).await?;
+    Load::execute(Keys::fresh(), requests.warm_up + requests.counted).send(target.server.address, 1).await?;
     let mut counts = [0.0; 2];
     for profile in callgrind::stop_postgres(&target.database, &profiles)? {
         // Each of the server's short answers is one write.

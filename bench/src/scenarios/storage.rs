@@ -44,7 +44,7 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
     let upstream = Server::upstream().await?;
     let start_gateway = async |store| -> Result<Target> {
         let database = Database::start(store)?;
-        Ok(Target::new(Server::gateway(gateway, upstream.address, &database.url(), &[]).await?, database))
+        Ok(Target::new(Server::gateway(gateway, upstream.address, &database.url()).await?, database))
     };
     let [size, log] = measure(&start_gateway(Store::Postgres).await?, ONCEKEY_TABLE, records, requests).await?;
     writeln!(text, "| Gateway, PostgreSQL | {size} | {log} |")?;
@@ -60,9 +60,9 @@ async fn measure_growth(target: &Target, requests: u64) -> Result<f64> {
     let send = |count| Load::execute(Keys::fresh(), count).send(target.server.address, CLIENTS);
     // Warm the store up first. It allocates some space only once, which must not count as the size of records.
     send(200).await?;
-    let before = target.database.usage().await?;
+    let before = target.database.size()?;
     send(requests).await?;
-    Ok(target.database.usage().await?.per_request(before, requests).size)
+    Ok((target.database.size()? - before) / requests as f64)
 }
 
 async fn measure(target: &Target, (table, changes): Table, records: u64, requests: u64) -> Result<[String; 2]> {
@@ -78,9 +78,10 @@ async fn measure(target: &Target, (table, changes): Table, records: u64, request
     for statement in [&fill, &format!("VACUUM ANALYZE {table}"), "CHECKPOINT"] {
         server.execute(POSTGRES_DATABASE, statement).await?;
     }
-    let before = target.database.usage().await?;
+    let log_position = || server.number(POSTGRES_DATABASE, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8");
+    let before = log_position().await?;
     send(requests).await?;
-    let log = target.database.usage().await?.per_request(before, requests).log;
+    let log = (log_position().await? - before) as f64 / requests as f64;
     let size = format!("SELECT pg_total_relation_size('{table}') / count(*) FROM {table}");
     Ok([server.number(POSTGRES_DATABASE, &size).await? as f64, log].map(integer))
 }

@@ -29,7 +29,7 @@ pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
     for store in Store::ALL {
         let [oncekey, baseline] = PROGRAMS.map(|program| Name(store, program));
         let database = Database::start(store)?;
-        let server = Server::gateway(gateway, upstream.address, &database.url(), &[]).await?;
+        let server = Server::gateway(gateway, upstream.address, &database.url()).await?;
         targets.push((oncekey, Target::new(server, database)));
         let database = Database::start(store)?;
         let server = Server::baseline(upstream.address, &database.url()).await?;

@@ -1,4 +1,4 @@
-//! The transactional variants on deadpool-postgres. All but one prepare each of their statements once.
+//! The transactional variants on deadpool-postgres. They prepare each of their statements once.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -10,7 +10,7 @@ use oncekey::Once;
 use oncekey::axum::Idempotent;
 use sha2::{Digest as _, Sha256};
 use sqlx::PgPool;
-use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::types::ToSql;
 use tokio_postgres::{NoTls, Row};
 
 use crate::handwritten::{CLAIM, FIND, RECORD};
@@ -23,27 +23,21 @@ pub(crate) async fn handler(
     keys: &str,
 ) -> Result<MethodRouter<PgPool>, Box<dyn std::error::Error>> {
     let pool = Pool::builder(Manager::new(url.parse()?, NoTls)).max_size(pool_size).build()?;
-    let with_library = match keys {
-        "deadpool-handwritten" => return Ok(post(handwritten).with_state(pool)),
-        "deadpool-pipelined" => return Ok(post(pipelined).with_state(pool)),
-        "deadpool-library" => post(library),
-        "deadpool-library-unprepared" => post(library_unprepared),
-        _ => return Err(format!("unknown protection {keys:?}").into()),
-    };
-    let once = Once::new(pool);
-    once.install().await?;
-    Ok(with_library.with_state(once))
+    match keys {
+        "deadpool-handwritten" => Ok(post(handwritten).with_state(pool)),
+        "deadpool-pipelined" => Ok(post(pipelined).with_state(pool)),
+        "deadpool-library" => {
+            let once = Once::new(pool);
+            once.install().await?;
+            Ok(post(library).with_state(once))
+        }
+        _ => Err(format!("unknown protection {keys:?}").into()),
+    }
 }
 
 async fn library(State(once): State<Once<Pool>>, request: Idempotent<OrderRequest>) -> Response {
     let account = request.account.clone();
     request.run(&once, account, async |tx, request| insert::<Client>(tx, &request).await).await
-}
-
-/// Prepares nothing, like an application behind a pooler. The library then prepares nothing either.
-async fn library_unprepared(State(once): State<Once<Pool>>, request: Idempotent<OrderRequest>) -> Response {
-    let account = request.account.clone();
-    request.run(&once, account, async |tx, request| insert_unprepared(tx, &request).await).await
 }
 
 /// Uses the table of keys in the driver's own transaction, one statement at a time.
@@ -103,18 +97,6 @@ async fn insert<C: GenericClient>(client: &C, request: &OrderRequest) -> Result<
     let insert = client.prepare_cached(INSERT).await?;
     let row = client.query_one(&insert, &[account, key, &order.items_json()?, &order.amount, &order.currency]).await?;
     request.reply(row.get("id"))
-}
-
-async fn insert_unprepared(client: &tokio_postgres::Client, request: &OrderRequest) -> Result<Reply, Error> {
-    let OrderRequest { account, key, order, .. } = request;
-    let params: [(&(dyn ToSql + Sync), Type); 5] = [
-        (account, Type::TEXT),
-        (key, Type::TEXT),
-        (&order.items_json()?, Type::TEXT),
-        (&order.amount, Type::INT8),
-        (&order.currency, Type::TEXT),
-    ];
-    request.reply(client.query_typed(INSERT, &params).await?[0].get("id"))
 }
 
 fn replay(row: &Row, hash: &[u8]) -> Result<Response, Error> {

@@ -1,4 +1,4 @@
-//! An orders API on axum and sqlx. Its arguments are a database URL, a pool size, and what protects its orders:
+//! An orders API on axum and sqlx. Its arguments are a database URL, and what protects its orders:
 //!
 //! - `none`;
 //! - `library` or `library-two-steps`, the methods `run` and `run_then` of the crate `oncekey`;
@@ -24,11 +24,14 @@ use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use sqlx::postgres::PgPoolOptions;
 use tokio::net::TcpListener;
 
+/// The size of every variant's pool, which is sqlx's default.
+const POOL_SIZE: u32 = 10;
+
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
-    let [url, pool_size, keys] = &arguments[..] else { return Err("usage: URL POOL_SIZE KEYS".into()) };
-    let pool = PgPoolOptions::new().max_connections(pool_size.parse()?).connect(url).await?;
+    let [url, keys] = &arguments[..] else { return Err("usage: URL KEYS".into()) };
+    let pool = PgPoolOptions::new().max_connections(POOL_SIZE).connect(url).await?;
     sqlx::raw_sql(orders::TABLE).execute(&pool).await?;
     sqlx::raw_sql(handwritten::TABLE).execute(&pool).await?;
 
@@ -46,7 +49,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         "handwritten-transactional" => (post(handwritten::transactional), None),
         "handwritten-try-lock" => (post(handwritten::try_lock), None),
         "handwritten-two-steps" => (post(handwritten::two_steps), None),
-        _ => (deadpool::handler(url, pool_size.parse()?, keys).await?, None),
+        _ => (deadpool::handler(url, POOL_SIZE.try_into()?, keys).await?, None),
     };
     let mut app = Router::new().route("/orders", handler).with_state(pool);
     let mut oncekey = None;
