@@ -201,7 +201,7 @@ impl<'a> Explanation<'a> {
             }
         }
         if !self.recipe().accepts(&other.host()) {
-            let values = [self, other].map(|request| request.host().names().map(str::to_owned));
+            let values = [self, other].map(|request| request.host().names());
             differences.push(Difference { part: "host", name: String::new(), values });
         }
         differences

@@ -251,7 +251,7 @@ fn compares_host_names_like_the_gateway() {
         assert_eq!(report["differences"][0]["part"] == "host", !is_retry, "{report}");
     }
     let recipe = stdout_json(&explain(&[&at("a.example")], &["--json"]))["requests"][0]["recipe"].take();
-    assert!(recipe.as_str().is_some_and(|recipe| recipe.starts_with("v3 headers=host+")), "{recipe}");
+    assert!(recipe.as_str().is_some_and(|recipe| recipe.starts_with("v3 headers=host3+")), "{recipe}");
     let text = explain(&[&at("a.example"), &at("b.example")], &[]);
     assert!(stdout(&text).ends_with("  host\n    - a.example\n    + b.example\n"), "{text:?}");
 }
