@@ -1,11 +1,13 @@
-//! Replays the records that each release stored, so that an upgrade cannot lose them.
+//! Replays the records of each stored format, so that an upgrade cannot lose them.
 //!
 //! A *fixture set* in `tests/stored-formats` holds a snapshot of each store, and the settings and requests
 //! that produced it. Each snapshot has one namespace without encryption and one with it. The stores
 //! run with their clocks set to a fixed date, so the records never expire.
 
+mod forms;
 mod record;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,19 +20,22 @@ use oncekey_testkit::{
 };
 use serde::{Deserialize, Serialize};
 
+use self::forms::forms;
 use crate::gateway::harness::Gateway;
 
-/// The name and digest of each set. Add a line for each release, and never change an existing one.
-const SETS: [(&str, &str); 2] = [
-    ("0.1.0", "822bef746e98e8a55a398af7bbf895a4f5d4a9bfac08aebf39cd2eb13d19207c"),
+/// The name and digest of each set. Add a line for each format, and never change an existing one.
+const SETS: [(&str, &str); 3] = [
+    ("format-1", "822bef746e98e8a55a398af7bbf895a4f5d4a9bfac08aebf39cd2eb13d19207c"),
     ("format-2", "b0e67720b83a85590d1063f63748729be6935ff576e478bbe04f65b6056c15af"),
+    ("format-3", "4045a72032f3b85e901633e3ef61bb1393f3d06ab5fdc5beb05bc04c8415a04a"),
 ];
 
-/// A line of `_claim_or_replay`, before and after an optimization that has no `Upgrade`. The libraries get the same
-/// results from both, so an existing schema keeps the first until its version rises.
-const OPTIMIZED: [&str; 2] = [
-    "recipe, idle_timeout, lease, token, unknown_ttl, resumable => false",
-    "'v3', idle_timeout, lease, token, unknown_ttl, resumable => false",
+/// Parts of the SQL functions, after and before each optimization that has no `Upgrade`. Callers get the same results
+/// from both, so an existing schema keeps the second until its version rises.
+const OPTIMIZATIONS: [(&str, &str); 3] = [
+    ("'v3', idle_timeout, lease, token", "recipe, idle_timeout, lease, token"),
+    ("::float8", ""),
+    ("::regclass::oid", "::regclass"),
 ];
 
 /// The files that describe the two namespaces of a set.
@@ -126,6 +131,8 @@ enum Backend {
 }
 
 impl Backend {
+    const ALL: [Self; 3] = [Self::Sqlite, Self::Postgres, Self::Redis];
+
     const fn snapshot_name(self) -> &'static str {
         match self {
             Self::Sqlite => "sqlite.sqlite3",
@@ -247,7 +254,7 @@ async fn check_retry(gateway: &Gateway, operation: &Operation, context: &str) {
     // A record of format version 1 has no host name, so it also replays for a request that has none. A webhook has
     // separate keys for each host.
     if operation.retry == Retry::Replays
-        && context.contains("tests/stored-formats/0.1.0")
+        && context.contains("tests/stored-formats/format-1")
         && operation.name != "webhook"
     {
         let raw = gateway.exchange(to_bytes(&operation.request.replacen("api.example", "127.0.0.1", 1))).await;
@@ -264,6 +271,12 @@ fn digest(set: &Path) -> String {
     Scope::digest(lines.join("\n").as_bytes())
 }
 
+/// Undoes the [`OPTIMIZATIONS`] in a line of SQL, and the alignment of its comment, which they can change.
+fn without_optimizations(line: &str) -> String {
+    let line = OPTIMIZATIONS.iter().fold(line.to_owned(), |line, (after, before)| line.replace(after, before));
+    line.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 async fn replay_all(backend: Backend) {
     for (name, _) in SETS {
         replay(&set_directory(name), backend).await;
@@ -272,16 +285,16 @@ async fn replay_all(backend: Backend) {
 
 #[tokio::test]
 #[ignore = "needs faketime"]
-async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
+async fn schema_of_each_format_upgrades_to_that_of_a_fresh_installation() {
     let install_and_dump = async |snapshot: Option<&Path>| {
         let Store::Postgres(server) = Store::start(Backend::Postgres, REPLAYED_AT, snapshot) else { unreachable!() };
         server.execute("postgres", &Schema::default().install_statement()).await.expect("install");
-        server.dump_schema("postgres").expect("run pg_dump")
+        let lines = server.dump_schema("postgres").expect("run pg_dump");
+        lines.iter().map(|line| without_optimizations(line)).collect::<Vec<_>>()
     };
     let fresh = install_and_dump(None).await;
     for (name, _) in SETS {
         let upgraded = install_and_dump(Some(&set_directory(name).join(Backend::Postgres.snapshot_name()))).await;
-        let upgraded: Vec<_> = upgraded.iter().map(|line| line.replace(OPTIMIZED[0], OPTIMIZED[1])).collect();
         let difference = fresh.iter().zip(&upgraded).find(|(fresh, upgraded)| fresh != upgraded);
         assert!(fresh == upgraded, "a change since {name} has no `Upgrade`: {difference:#?}");
     }
@@ -289,26 +302,50 @@ async fn schema_of_each_release_upgrades_to_that_of_a_fresh_installation() {
 
 #[tokio::test]
 #[ignore = "needs faketime"]
-async fn records_of_each_release_replay_from_sqlite() {
+async fn records_of_each_format_replay_from_sqlite() {
     replay_all(Backend::Sqlite).await;
 }
 
 #[tokio::test]
 #[ignore = "needs faketime"]
-async fn records_of_each_release_replay_from_postgres() {
+async fn records_of_each_format_replay_from_postgres() {
     replay_all(Backend::Postgres).await;
 }
 
 #[tokio::test]
 #[ignore = "needs faketime"]
-async fn records_of_each_release_replay_from_redis() {
+async fn records_of_each_format_replay_from_redis() {
     replay_all(Backend::Redis).await;
 }
 
+/// Returns the forms that the current code writes, and that none of `sets` has.
+async fn forms_missing_from(sets: &[(&str, &str)], backend: Backend) -> BTreeSet<String> {
+    let mut missing = forms(&record::fill_store(backend).await.0).await;
+    for (name, _) in sets {
+        let store = Store::start(backend, REPLAYED_AT, Some(&set_directory(name).join(backend.snapshot_name())));
+        missing = &missing - &forms(&store).await;
+    }
+    missing
+}
+
+/// No test would notice if a later release could not read a form that no set has.
+#[tokio::test]
+#[ignore = "needs faketime"]
+async fn each_form_that_the_current_code_writes_is_in_a_set() {
+    for backend in Backend::ALL {
+        let missing = forms_missing_from(&SETS, backend).await;
+        assert!(missing.is_empty(), "add a set, as in docs/internals/testing.md; {backend:?} has {missing:#?}");
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs faketime"]
+async fn control_first_two_sets_lack_the_host_of_format_3() {
+    assert!(forms_missing_from(&SETS[..2], Backend::Postgres).await.contains("recipe host3+DIGEST"));
+}
+
 #[test]
-fn current_version_has_a_set_and_no_set_was_rewritten() {
-    let version = env!("CARGO_PKG_VERSION");
-    assert!(SETS.iter().any(|(name, _)| *name == version), "add a set for {version}; see docs/internals/testing.md");
+fn no_set_was_rewritten() {
     assert_eq!(fs::read_dir(set_directory("")).expect("list sets").count(), SETS.len(), "list each set in SETS");
     for (name, expected) in SETS {
         assert_eq!(digest(&set_directory(name)), expected, "the set {name} was changed; restore its files");

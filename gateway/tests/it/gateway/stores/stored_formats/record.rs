@@ -9,7 +9,7 @@ use flate2::write::GzEncoder;
 use oncekey_testkit::CountingUpstream;
 
 use super::{Backend, LEASED_CLAIM, MANIFESTS, Manifest, Operation, RECORDED_AT, Response, Retry, SQL_CLAIM, Store};
-use super::{digest, replay, to_bytes, to_text};
+use super::{SETS, digest, replay, to_bytes, to_text};
 use crate::gateway::stores::encryption::KEY_1;
 
 /// The start of the configuration file for each of [`MANIFESTS`].
@@ -156,31 +156,40 @@ fn snapshot(store: &Store) -> Vec<u8> {
     }
 }
 
-/// Writes a set to `target/tmp/stored-formats/VERSION`, and checks that the same build can replay it.
+/// Starts a store, and records every case in it. Also returns the manifest of each namespace.
+pub(super) async fn fill_store(backend: Backend) -> (Store, Vec<Manifest>) {
+    let store = Store::start(backend, RECORDED_AT, None);
+    let mut manifests = Vec::new();
+    for namespace in NAMESPACES {
+        manifests.push(record_namespace(&store, namespace).await);
+    }
+    if let Store::Postgres(server) = &store {
+        let headers = r#"{"Link": ["</b>", "</a>"]}"#;
+        let complete = format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {SQL_CLAIM}");
+        server.execute("postgres", &complete).await.expect("complete a claim");
+        server.execute("postgres", &format!("SELECT {LEASED_CLAIM}")).await.expect("claim with a lease");
+    }
+    (store, manifests)
+}
+
+/// Writes the next format's set to `target/tmp/stored-formats`, and checks that the same build can replay it.
 #[tokio::test]
 #[ignore = "needs faketime"]
 async fn new_set_can_be_replayed() {
-    let version = env!("CARGO_PKG_VERSION");
-    let set = Path::new(env!("CARGO_TARGET_TMPDIR")).join("stored-formats").join(version);
+    let format = format!("format-{}", SETS.len() + 1);
+    let set = Path::new(env!("CARGO_TARGET_TMPDIR")).join("stored-formats").join(&format);
     fs::create_dir_all(&set).expect("create directory");
-    for backend in [Backend::Sqlite, Backend::Postgres, Backend::Redis] {
-        let store = Store::start(backend, RECORDED_AT, None);
-        for (name, namespace) in MANIFESTS.into_iter().zip(NAMESPACES) {
-            let manifest = record_namespace(&store, namespace).await;
+    for backend in Backend::ALL {
+        let (store, manifests) = fill_store(backend).await;
+        for (name, manifest) in MANIFESTS.into_iter().zip(manifests) {
             // Each store gives the same responses. The replays below would fail otherwise.
             let json = serde_json::to_string_pretty(&manifest).expect("JSON");
             fs::write(set.join(name), json + "\n").expect("write manifest");
         }
-        if let Store::Postgres(server) = &store {
-            let headers = r#"{"Link": ["</b>", "</a>"]}"#;
-            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {SQL_CLAIM}");
-            server.execute("postgres", &complete).await.expect("complete a claim");
-            server.execute("postgres", &format!("SELECT {LEASED_CLAIM}")).await.expect("claim with a lease");
-        }
         fs::write(set.join(backend.snapshot_name()), snapshot(&store)).expect("write snapshot");
     }
-    for backend in [Backend::Sqlite, Backend::Postgres, Backend::Redis] {
+    for backend in Backend::ALL {
         replay(&set, backend).await;
     }
-    eprintln!("Add this entry to SETS: ({version:?}, {:?})", digest(&set));
+    eprintln!("Add this entry to SETS: ({format:?}, {:?})", digest(&set));
 }
