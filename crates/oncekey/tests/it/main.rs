@@ -6,6 +6,7 @@
 mod actix;
 mod compression;
 mod consumers;
+mod current;
 mod disconnects;
 mod drivers;
 mod duplicates;
