@@ -16,6 +16,7 @@ use crate::admin::request::Params;
 use crate::admin::response::ApiResult;
 use crate::admin::schema::CallerRole;
 use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
+use crate::config::parse_duration;
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Status {
@@ -61,7 +62,7 @@ pub(crate) async fn status(admin: Admin, caller: Extension<Caller>) -> Json<Stat
 )]
 pub(crate) async fn metrics(admin: Admin, uri: Uri) -> ApiResult<MetricsView> {
     let allowed = Duration::from_mins(1)..=Duration::from_hours(24);
-    let parse = |text: &str| humantime::parse_duration(text).ok().filter(|range| allowed.contains(range));
+    let parse = |text: &str| parse_duration(text).ok().filter(|range| allowed.contains(range));
     let range = Params::from_query(&uri, &["range"])?.parse("range", "a duration from 1m to 24h", parse)?;
     Ok(Json(admin.monitor.view(&admin.metrics.render(), range.unwrap_or(RECENT), &admin.guarantees.borrow())))
 }

@@ -1,10 +1,7 @@
 //! Timestamps from the store's clock.
 
 use std::fmt;
-use std::time::{Duration, UNIX_EPOCH};
-
-/// The last microsecond of the year 9999, where RFC 3339 ends.
-const LATEST: i64 = 253_402_300_799_999_999;
+use std::time::Duration;
 
 /// Microseconds since the Unix epoch, according to the store's clock.
 ///
@@ -14,8 +11,8 @@ pub struct Timestamp(i64);
 
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let since_epoch = Duration::from_micros(self.0.clamp(0, LATEST).unsigned_abs());
-        humantime::format_rfc3339_micros(UNIX_EPOCH + since_epoch).fmt(f)
+        let time = jiff::Timestamp::from_microsecond(self.0.max(0)).unwrap_or(jiff::Timestamp::MAX);
+        write!(f, "{time:.6}")
     }
 }
 
@@ -51,6 +48,7 @@ mod tests {
     fn any_value_is_displayed_as_rfc_3339() {
         for (micros, text) in [
             (1_700_000_000_000_001, "2023-11-14T22:13:20.000001Z"),
+            (1_700_000_000_000_000, "2023-11-14T22:13:20.000000Z"),
             (i64::MIN, "1970-01-01T00:00:00.000000Z"),
             (i64::MAX, "9999-12-31T23:59:59.999999Z"),
         ] {

@@ -196,7 +196,7 @@ fn invalid_durations_are_explained() {
         ("node_lease = \"999ms\"", "1:14: node_lease: 999ms is out of range"),
         ("node_lease = 30", "1:14: node_lease: 30 needs a unit, like \"30s\" or \"30ms\""),
         ("node_lease = \"30\"", "1:14: node_lease: `30` needs a unit: ms, s, m, h or d"),
-        ("node_lease = \"1 month\"", "1:14: node_lease: ` month` is not a time unit; units are ms, s, m, h and d"),
+        ("node_lease = \"1 month\"", "1:14: node_lease: `month` is not a time unit; units are ms, s, m, h and d"),
     ];
     assert_errors(&cases, "; allowed: a duration from 1s to 1h");
 }

@@ -1,11 +1,12 @@
 //! Durations, sizes and counts with inclusive ranges.
 //!
-//! Only unambiguous units are accepted. `humantime` alone would read `1M` as a month, and `bytesize`
-//! would read `1Mb` as a megabyte.
+//! Only unambiguous units are accepted. `1M` can mean a minute or a month, and `bytesize` alone would
+//! read `1Mb` as a megabyte.
 
 use std::time::Duration;
 
 use bytesize::{ByteSize, GIB, KIB, MIB};
+use jiff::SignedDuration;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
@@ -18,9 +19,6 @@ pub(crate) const DAY: u64 = 24 * HOUR;
 
 const TIME_UNITS: [(&str, u64); 5] = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", SECOND), ("ms", 1)];
 const BINARY_UNITS: [(&str, u64); 4] = [("GiB", GIB), ("MiB", MIB), ("KiB", KIB), ("B", 1)];
-
-/// Limits each number in a duration, because `humantime` can panic on a sum near `Duration::MAX`.
-const MAX_DURATION_DIGITS: usize = 12;
 
 /// A duration of `MIN` to `MAX` milliseconds.
 #[derive(Clone, Copy, Debug)]
@@ -99,19 +97,36 @@ pub(crate) fn duration_in(value: &Value, min_millis: u64, max_millis: u64) -> Re
 ///
 /// The error is a message for the user.
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let is_digit = |c: char| c.is_ascii_digit();
-    let is_unknown = |unit: &&str| !unit.is_empty() && TIME_UNITS.iter().all(|(known, _)| known != unit);
-    if !text.starts_with(is_digit) {
-        Err(format!("`{text}` is not a valid duration"))
-    } else if let Some(unit) = text.split(is_digit).find(is_unknown) {
-        Err(format!("`{unit}` is not a time unit; units are ms, s, m, h and d"))
-    } else if text.ends_with(is_digit) {
-        Err(format!("`{text}` needs a unit: ms, s, m, h or d"))
-    } else if text.split(char::is_alphabetic).any(|number| number.len() > MAX_DURATION_DIGITS) {
-        Err(format!("`{text}` is out of range"))
-    } else {
-        humantime::parse_duration(text).map_err(|error| error.to_string())
+    let mut rest = text.trim();
+    let mut total = Duration::ZERO;
+    // Add up the terms, because jiff accepts several only in descending order of their units.
+    loop {
+        let (number, after) = split_where(rest, |c| !c.is_ascii_digit() && c != '.');
+        let (unit, after) = split_where(after, |c| c.is_ascii_digit());
+        total = total.saturating_add(match (number, unit.trim()) {
+            ("", _) => return Err(format!("`{text}` is not a valid duration")),
+            (_, "") => return Err(format!("`{text}` needs a unit: ms, s, m, h or d")),
+            (_, unit) if TIME_UNITS.iter().all(|(known, _)| *known != unit) => {
+                return Err(format!("`{unit}` is not a time unit; units are ms, s, m, h and d"));
+            }
+            (_, unit) => parse_term(number, unit).ok_or_else(|| format!("`{text}` is invalid or out of range"))?,
+        });
+        if after.is_empty() {
+            return Ok(total);
+        }
+        rest = after;
     }
+}
+
+fn parse_term(number: &str, unit: &str) -> Option<Duration> {
+    // A day is always 24 hours here. jiff has no such unit, because the days of a calendar differ in length.
+    let (unit, factor) = if unit == "d" { ("h", 24) } else { (unit, 1) };
+    format!("{number}{unit}").parse::<SignedDuration>().ok()?.checked_mul(factor)?.try_into().ok()
+}
+
+/// Splits a text before the first character that `is_end` accepts.
+fn split_where(text: &str, is_end: fn(char) -> bool) -> (&str, &str) {
+    text.split_at(text.find(is_end).unwrap_or(text.len()))
 }
 
 fn parse_size(text: &str) -> Result<u64, String> {
@@ -136,20 +151,33 @@ mod tests {
 
     #[test]
     fn parses_durations() {
-        for (text, millis) in [("500ms", 500), ("1s", 1000), ("1h30m", 5_400_000), ("48h", 172_800_000), ("0s", 0)] {
+        for (text, millis) in [
+            ("500ms", 500),
+            ("1s", SECOND),
+            ("0s", 0),
+            ("10m", 10 * MINUTE),
+            ("48h", 2 * DAY),
+            ("30d", 30 * DAY),
+            ("1h30m", 90 * MINUTE),
+            ("30m1h", 90 * MINUTE),
+            ("1h1h", 2 * HOUR),
+            (" 1 h 30m ", 90 * MINUTE),
+            ("1.5h", 90 * MINUTE),
+            ("1.5d", 36 * HOUR),
+            ("1d2h3m4s5ms", DAY + 2 * HOUR + 3 * MINUTE + 4 * SECOND + 5),
+        ] {
             assert_eq!(parse_duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
     }
 
     #[test]
     fn rejects_invalid_durations() {
-        for text in
-            ["", "0", "1", "s", "1.5s", "-1s", "1M", "1 s", " 1s", "1s ", "1 month", "99999999999999999999s", "ms5"]
-        {
+        let malformed = ["", "0", "1", "s", "ms5", "1h30", "-1s", "1h-1m", "1,5h", "1..5h", ".5h", "1h.5m", "1 0m"];
+        let other_units = ["1M", "1H", "1w", "1y", "1mo", "1 month", "5min", "1us", "1h ago", "PT1H", "01:00:00"];
+        let too_long = ["99999999999999999999s", "18446744073709551615d", "18446744073709551615s1000ms"];
+        for text in [&malformed[..], &other_units, &too_long].concat() {
             assert!(parse_duration(text).is_err(), "{text}");
         }
-        assert!(parse_duration(&format!("{}d", u64::MAX)).is_err());
-        assert!(parse_duration(&format!("{}s1000ms", u64::MAX)).is_err());
     }
 
     #[test]
