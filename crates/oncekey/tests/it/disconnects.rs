@@ -10,8 +10,10 @@ use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
 use axum::routing::{any, post};
 use futures_util::FutureExt as _;
+use http::{HeaderMap, StatusCode};
 use oncekey::axum::{Idempotent, finish_after_disconnect};
 use oncekey_testkit::{Client, TestRequest};
+use oncekey_verify::{Status, Verifier};
 use sqlx::PgPool;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
@@ -64,6 +66,40 @@ async fn order_outlasts_its_client_only_with_the_middleware() {
         let retry = client.call(&order).await.unwrap();
         assert_eq!((retry.status.as_u16(), retry.is_replay(), shop.entries("k").await), (201, has_middleware, 1));
         assert_eq!(log.count(CANCELLED), usize::from(!has_middleware));
+    }
+}
+
+/// With random IDs, `verify` cannot tell a rollback from a second execution.
+#[tokio::test]
+async fn verify_passes_with_the_middleware_and_names_it_otherwise() {
+    for has_middleware in [true, false] {
+        let shop = Shop::open().await;
+        let once = shop.once().await;
+        let handler = async move |headers: HeaderMap, request: Idempotent<String>| {
+            let account = headers.get("x-account-id").and_then(|value| value.to_str().ok()).unwrap_or_default();
+            let run = request.run(&once, account, async |tx, _| {
+                let select =
+                    sqlx::query_scalar("SELECT json_build_object('id', gen_random_uuid())::text FROM pg_sleep(0.3)");
+                select
+                    .fetch_one(tx)
+                    .await
+                    .map(|id: String| (StatusCode::CREATED, id))
+                    .map_err(|error| error.to_string())
+            });
+            run.await
+        };
+        let mut router = Router::new().route("/orders", post(handler));
+        if has_middleware {
+            router = router.layer(from_fn(finish_after_disconnect));
+        }
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let verifier = Verifier::builder(format!("http://{}/orders", listener.local_addr().unwrap())).build().unwrap();
+        let _server = JoinSet::from_iter([axum::serve(listener, router).into_future()]);
+
+        let report = verifier.run().await;
+        let problems = (report.count(Status::Fail), report.count(Status::Inconclusive));
+        assert_eq!(problems, (0, usize::from(!has_middleware)), "{report}");
+        assert_eq!(report.to_string().contains("`finish_after_disconnect`"), !has_middleware, "{report}");
     }
 }
 

@@ -27,6 +27,8 @@ const SLOW_EXECUTION: Duration = Duration::from_millis(100);
 const START_TIME: Duration = Duration::from_millis(10);
 
 const SLOWER_REQUEST_ADVICE: &str = "Use a request that takes longer, or add a delay to the handler.";
+const FINISH_ADVICE: &str = "Finish the handler after a disconnect, store its response, and mark the replay with a header \
+    such as `Idempotent-Replayed`. With oncekey on axum, add the middleware `finish_after_disconnect` to the route.";
 
 pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     let mut counter = Counter::start(session).await?;
@@ -82,13 +84,14 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     } else if session.fastest_execution < SLOW_EXECUTION {
         Verdict::inconclusive(
             "The retry after a disconnect succeeded, but nothing shows whether the first request was also executed.",
-            SLOWER_REQUEST_ADVICE,
+            "Use a request that takes longer, and finish the handler after a disconnect. With oncekey on axum, add the \
+             middleware `finish_after_disconnect` to the route.",
         )
     } else {
         Verdict::inconclusive(
             "The retry after a disconnect succeeded, but was not recognizable as a replay. That is safe only if \
              the server finished and stored the first execution, or rolled it back.",
-            "Interrupt a request with `curl --max-time`, retry it, and count the effects in the API's database.",
+            FINISH_ADVICE,
         )
     })
 }
@@ -152,7 +155,7 @@ async fn judge_gap(session: &mut Session<'_>, counter: &Counter, retry: &Observa
             counter.name()
         ),
         "A client that times out and retries repeats every effect that the server did not roll back.",
-        "Keep the key claimed when the client disconnects. Finish the handler and store its response.",
+        FINISH_ADVICE,
     ))
 }
 
