@@ -24,7 +24,8 @@ pub(crate) async fn sweep(store: &StoreHandle, operator: &Operator, console: &mu
     Ok(())
 }
 
-/// Prints record counts, sizes and guarantee levels. If `routes` is empty, it reports the store's level.
+/// Prints record counts, sizes and guarantee levels. If `routes` is empty, the table has only the store's
+/// durability, because an application that commits its records with its rows has a higher level than the store.
 pub(crate) async fn stats(
     store: &StoreHandle,
     routes: &[RouteConfig],
@@ -38,20 +39,24 @@ pub(crate) async fn stats(
     if console.json {
         console.print_json(&view)?;
     } else {
-        console.print(&render_table(&view, !routes.is_empty()))?;
+        console.print(&render_table(&view, routes.is_empty().then_some(guarantee.level)))?;
     }
     Ok(())
 }
 
-fn render_table(view: &StatsView, has_routes: bool) -> String {
+fn render_table(view: &StatsView, store_level: Option<GuaranteeLevel>) -> String {
     let mut rows = Vec::new();
     let mut add_row = |name: &str, value: &str| rows.push([name.to_owned(), value.to_owned()]);
     for (state, count) in &view.records {
         add_row(state, &count.to_string());
     }
     add_row("bytes", &view.bytes.to_string());
-    let note = if has_routes { "" } else { " (the store's level; a route's own depends on its mode)" };
-    add_row("guarantee", &format!("{}{note}", view.guarantee));
+    match store_level {
+        None => add_row("guarantee", view.guarantee),
+        Some(GuaranteeLevel::BestEffort) => add_row("durability", "may lose records"),
+        Some(GuaranteeLevel::AtMostOnceUntilFailover) => add_row("durability", "a failover may lose records"),
+        Some(_) => add_row("durability", "durable"),
+    }
     add_row("store", &escape(&view.store));
     add_row("namespace", &view.namespace);
     add_row("version", view.version);

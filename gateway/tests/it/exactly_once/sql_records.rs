@@ -170,3 +170,10 @@ async fn resolution_decides_what_retries_and_the_late_holder_get() {
         assert_eq!(sql.count(&late).await, i64::from(is_accepted), "{key}");
     }
 }
+
+#[tokio::test]
+async fn stats_claim_no_level_for_an_application_without_a_gateway() {
+    let (store, _sql) = migrated().await;
+    let stats = succeed(&store, &["stats"]);
+    assert!(stats.contains("\ndurability  ") && !stats.contains("at_most_once"), "{stats}");
+}

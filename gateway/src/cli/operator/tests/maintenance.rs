@@ -69,5 +69,5 @@ async fn stats_match_admin_api_format() {
 
     let output = TEXT.run(async |console| stats(&fixture.store, &[], None, console).await).await.success();
     assert!(output.stdout.lines().any(|line| line == "completed   1"), "{output:?}");
-    assert!(output.stdout.contains("\nguarantee   best_effort (the store's level; "), "{output:?}");
+    assert!(output.stdout.contains("\ndurability  may lose records\n"), "{output:?}");
 }
