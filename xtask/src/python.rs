@@ -30,7 +30,8 @@ const OTHER_VERSIONS: [(&str, &[&str]); 2] = [
 ];
 
 /// The packages that `cargo xtask latest` upgrades.
-const FRAMEWORKS: [&str; 6] = ["fastapi", "starlette", "anyio", "Django", "djangorestframework", "django-ninja"];
+const FRAMEWORKS: [&str; 7] =
+    ["fastapi", "starlette", "anyio", "SQLAlchemy", "Django", "djangorestframework", "django-ninja"];
 
 /// Raises the two time limits of `pyproject.toml` to about an hour for each test.
 const LONG_TIMEOUTS: [&str; 2] = ["--timeout=3600", "--override-ini=faulthandler_timeout=3660"];

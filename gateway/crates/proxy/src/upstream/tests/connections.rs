@@ -20,6 +20,7 @@ async fn dns_failure_is_not_executed() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "other systems can reject a connection when the backlog is full")]
 async fn connect_timeout_is_not_executed() {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -229,6 +230,7 @@ async fn unsent_request_with_failed_reconnect_is_not_executed() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "other systems can deliver the close after the request")]
 async fn just_closed_connection_is_replaced_before_sending() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
     let peer = open_connection(&fixture, &listener).await;
