@@ -46,9 +46,8 @@ def visitor(request: Any) -> Scope | None:
     Unlike the user's ID or the session key, this ID stays the same if the view calls Django's `login` or `logout`, so a
     retry still finds its operation. Users who share a browser therefore share a scope.
 
-    A caller who is signed in by a token, or by anything other than the session, gets the scope of `authenticated_user`
-    instead, because one client can hold the tokens of many accounts. If a guest gets a token between two attempts, the
-    scope changes, and the retry executes again.
+    A caller who is signed in by anything other than the session gets the scope of `authenticated_user` instead, because
+    one client can hold the tokens of many accounts. `docs/python/django-guests.md` says when the scope changes.
     """
     user = authenticated_user(request)
     browser = visitor_id(request)

@@ -3,6 +3,7 @@
 Griffe, the parser of mkdocstrings, reads the source without importing it. So nothing has to be compiled first.
 """
 
+import re
 import sys
 from collections.abc import Iterator
 
@@ -26,7 +27,8 @@ Names such as `in-progress` and `key-reused` are [error responses](problems.md) 
 def docstring(item: griffe.Object) -> str:
     if item.docstring is None:
         sys.exit(f"{item.path} is public, so it needs a docstring")
-    return item.docstring.value
+    # Turn the path of a page into a link. A docstring has only the path, because editors and `help` show it too.
+    return re.sub(r"`docs/([\w/-]+\.md(?:#[\w-]+)?)`", r"[\g<0>](../\1)", item.docstring.value)
 
 
 def exports(module: griffe.Module) -> list[griffe.Object]:
