@@ -59,6 +59,7 @@ macro_rules! suite {
                 sweep_uses_given_time
                 live_claim_is_never_swept
                 abandoned_claim_is_marked_unknown
+                claim_of_released_lease_is_marked_at_sweep
                 overdue_claim_is_marked_at_deadline
                 long_expired_claim_is_deleted
                 sweep_respects_limit

@@ -36,12 +36,12 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    /// Parses the result of `snapshot` in `scripts/bucket.lua`: `{owner alive, value}`, or an empty array
+    /// Parses the result of `snapshot` in `scripts/bucket.lua`: `{lease expiry, value}`, or an empty array
     /// if the record does not exist.
     pub(crate) fn parse(id: OperationId, now: Timestamp, snapshot: Value) -> Result<Self, Error> {
         let mut parts = snapshot.into_vec()?.into_iter();
-        let Some((alive, value)) = parts.next().zip(parts.next()) else { return Ok(Self { id, now, found: None }) };
-        let found = StoredRecord { value: RecordValue::new(id, value.bytes()?), owner_alive: alive.count()? > 0, now };
+        let Some((lease, value)) = parts.next().zip(parts.next()) else { return Ok(Self { id, now, found: None }) };
+        let found = StoredRecord { value: RecordValue::new(id, value.bytes()?), lease_expiry: lease.time()?, now };
         Ok(Self { id, now, found: Some(found) })
     }
 }
@@ -49,7 +49,8 @@ impl Reading {
 /// An undecoded [`RecordSnapshot`].
 pub(crate) struct StoredRecord {
     pub(crate) value: RecordValue,
-    pub(crate) owner_alive: bool,
+    /// When the owner's lease expires, or the Unix epoch if it has none.
+    lease_expiry: Timestamp,
     pub(crate) now: Timestamp,
 }
 
@@ -57,7 +58,14 @@ impl StoredRecord {
     /// Decodes the record without its response.
     pub(crate) fn metadata(&self) -> Result<RecordSnapshot, Error> {
         let record = self.value.decode()?;
-        Ok(RecordSnapshot { record, response: None, owner_alive: self.owner_alive, now: self.now })
+        let Self { lease_expiry, now, .. } = *self;
+        Ok(RecordSnapshot {
+            record,
+            response: None,
+            owner_alive: now < lease_expiry,
+            lease_expiry: Some(lease_expiry),
+            now,
+        })
     }
 
     /// Decodes a record that was read with its response.
@@ -72,7 +80,7 @@ impl StoredRecord {
 
     /// Returns whether the record has a valid claim. This works even if its details are corrupt.
     pub(crate) fn is_live(&self) -> bool {
-        self.owner_alive && self.running().is_some_and(|header| self.now < header.deadline)
+        self.now < self.lease_expiry && self.running().is_some_and(|header| self.now < header.deadline)
     }
 }
 

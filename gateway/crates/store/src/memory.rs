@@ -127,9 +127,9 @@ impl Store for MemoryStore {
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         let (mut table, limit) = (self.table.lock(), limit as usize);
         // Expire claims first, so that a very old claim is also deleted in the same sweep.
-        let running = table.indexes.running.iter().map(|id| &table.records[id].record);
+        let running = table.indexes.running.iter().filter_map(|id| table.metadata(*id, now));
         let ended =
-            running.filter_map(|record| change::on_claim_expiry(record, table.is_alive(record.owner, now), now));
+            running.filter_map(|found| change::on_claim_expiry(&found.record, found.owner_alive, found.live_until()));
         let ended: Vec<_> = ended.take(limit).collect();
         let marked = ended.len();
         for record in ended {
@@ -147,8 +147,10 @@ impl Store for MemoryStore {
         {
             oldest.remove();
         }
-        // A missing lease also counts as expired.
-        table.owners.retain(|_, until| now < *until);
+        // Delete expired leases only after the last batch of claims, which would otherwise lose their end times.
+        if marked < limit {
+            table.owners.retain(|_, until| now < *until);
+        }
         Ok(SweepStats {
             deleted: deleted as u64,
             marked_unknown: marked as u64,

@@ -71,7 +71,8 @@ pub trait Store: Send + Sync + 'static {
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError>;
 
     /// Runs one sweep batch: marks expired claims `unknown`, deletes expired records and prunes the
-    /// audit log. Each step affects at most `limit` items.
+    /// audit log. Each step affects at most `limit` items. An unknown claim ends at [`RecordSnapshot::live_until`], so
+    /// expired leases must be kept until a batch has marked the last claim.
     ///
     /// `now` must be a reading of the store's clock that the caller trusts. If the store read its
     /// clock itself, a forward jump would delete records early.

@@ -65,8 +65,9 @@ pub fn decode_record<'a>(
         return Err("state and expiry are inconsistent");
     }
     let now = row.time()?.ok_or(INVALID)?;
-    let owner_alive = row.time()?.is_some_and(|until| now < until) || record.owner == OwnerId::APPLICATION;
-    Ok(RecordSnapshot { record, response: None, owner_alive, now })
+    let lease_expiry = row.time()?;
+    let owner_alive = lease_expiry.is_some_and(|until| now < until) || record.owner == OwnerId::APPLICATION;
+    Ok(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now })
 }
 
 const INVALID: &str = "a column has an invalid value";

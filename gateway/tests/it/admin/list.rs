@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use crate::admin::fixture::{Fixture, fixture};
+use http::Method;
+
+use crate::admin::fixture::{Fixture, LEASE, fixture};
 
 async fn keys(fixture: &Fixture, query: &str) -> Vec<String> {
     let response = fixture.get(&format!("/api/v1/records?{query}")).await;
@@ -77,6 +79,28 @@ async fn later_read_names_the_versions_that_matched_at_the_first() {
 }
 
 #[tokio::test]
+async fn lost_claim_has_changed_only_if_its_lease_expired_after_the_first_read() {
+    let second = Duration::from_secs(1);
+    for (searched_after, unchanged) in [(LEASE.saturating_sub(second), 0), (LEASE + second, 2)] {
+        let fixture = fixture().await;
+        for key in ["k-1", "k-2"] {
+            fixture.processing("acc-1", key).await;
+        }
+        fixture.clock.advance(searched_after);
+        let first = fixture.get("/api/v1/records?limit=1").await.json();
+        let later = format!("/api/v1/records?state=unknown&as_of={}", first["read_at"].as_str().unwrap());
+        fixture.clock.advance(LEASE);
+
+        for phase in ["before a sweep", "after a sweep"] {
+            let page = fixture.get(&later).await.json();
+            let counts = ["records", "unchanged"].map(|name| page[name].as_array().unwrap().len());
+            assert_eq!(counts, [2, unchanged], "{phase}");
+            assert_eq!(fixture.send(Method::POST, "/api/v1/sweep", "").await.status, 200);
+        }
+    }
+}
+
+#[tokio::test]
 async fn default_limit_is_100() {
     let fixture = fixture().await;
     for number in 0..101 {
@@ -124,7 +148,7 @@ async fn filters_combine_and_match_literally() {
         ("scope=acc-1&key=old&state=completed&route=%2Forders&older_than=10s", vec!["old"]),
         ("scope=acc-1&key=old&state=completed&route=%2Forders&older_than=11s", vec![]),
         ("scope=acc-1&state=unknown&older_than=0s", vec!["new", "old-2"]),
-        ("older_than=584542046090y", vec![]),
+        ("older_than=100000000000000d", vec![]),
         ("scope=acc-1'%20OR%20'1'%3D'1", vec![]),
         ("key=%25", vec![]),
         ("key=o_d", vec![]),

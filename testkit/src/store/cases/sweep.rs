@@ -55,15 +55,33 @@ pub async fn live_claim_is_never_swept(fixture: Fixture) {
     assert_eq!(effective_state(&found.record, found.now, found.owner_alive, true), EffectiveState::Processing);
 }
 
-/// A claim whose lease has expired becomes unknown at the time of the sweep.
+/// A claim whose lease has expired becomes unknown as of that expiry, whichever batch of a sweep marks it.
 pub async fn abandoned_claim_is_marked_unknown(fixture: Fixture) {
-    let claim = fixture.claimed("acc-1", "k").await;
-    fixture.clock.advance(LEASE);
+    let first = fixture.claimed("acc-1", "first").await;
+    let second = samples::claim(&samples::identity("acc-1", "second"), first.owner);
+    granted(&fixture.store.claim(second.clone()).await);
+    let lease_expiry = fixture.now().after(LEASE);
+    fixture.clock.advance(LEASE + Duration::from_secs(1));
+    assert_eq!(fixture.snapshot(&first.identity).await.live_until(), lease_expiry);
+
+    assert_eq!(sweep(&fixture, 1).await, SweepStats { deleted: 0, marked_unknown: 1, has_more: true });
     assert_eq!(sweep(&fixture, 10).await, SweepStats { deleted: 0, marked_unknown: 1, has_more: false });
-    let record = fixture.snapshot(&claim.identity).await.record;
-    assert_eq!((record.state, record.token), (State::Unknown, claim.token));
-    assert_eq!(record.times.ended, Some(fixture.now()));
-    assert_eq!(record.times.expires, Some(fixture.now().after(claim.lifetimes.unknown_ttl)));
+    for claim in [first, second] {
+        let record = fixture.snapshot(&claim.identity).await.record;
+        assert_eq!((record.state, record.token), (State::Unknown, claim.token));
+        assert_eq!(record.times.ended, Some(lease_expiry));
+        assert_eq!(record.times.expires, Some(lease_expiry.after(claim.lifetimes.unknown_ttl)));
+    }
+}
+
+/// A released lease does not say when it ended, so its claim ends at the time of the sweep.
+pub async fn claim_of_released_lease_is_marked_at_sweep(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture.store.heartbeat(claim.owner, Duration::ZERO).await.expect("release lease");
+    fixture.clock.advance(Duration::from_secs(1));
+    assert_eq!(fixture.snapshot(&claim.identity).await.live_until(), fixture.now());
+    assert_eq!(sweep(&fixture, 10).await.marked_unknown, 1);
+    assert_eq!(fixture.snapshot(&claim.identity).await.record.times.ended, Some(fixture.now()));
 }
 
 /// The end time is the deadline, regardless of when the sweep runs.

@@ -18,19 +18,24 @@ use crate::sql::{APPLICATION, IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Stateme
 use crate::types::{Param, PgTimestamp};
 
 /// Ends claims whose deadline has passed or whose node has no lease. Returns whether each became
-/// `unknown`. A claim past its deadline ends as of that deadline, so the result does not depend on when
-/// the sweep ran.
+/// `unknown`. A claim ends as of [`live_until`](oncekey_store::RecordSnapshot::live_until), so the result does not
+/// depend on when the sweep ran.
 ///
 /// Claims that started after `$1` are left for the next sweep. PostgreSQL checks a concurrently replaced
 /// row against this statement's snapshot of the leases, in which the new owner may be missing.
 ///
 /// If the application's writes can only commit together with the record, through `oncekey.complete`,
 /// an unfinished record proves that the attempt had no effect. Unless an earlier attempt has an
-/// unknown outcome, such a claim is safe to retry and becomes `failed` instead.
+/// unknown outcome, such a claim is safe to retry and becomes `failed` instead. It could still commit after its
+/// node's lease, so it does not end as of that lease.
 static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
     format!(
         "WITH expired_claims AS MATERIALIZED (
-             SELECT k.id, {IS_SAFE_TO_RETRY} AS is_safe, least($1, k.deadline) AS ended_at
+             SELECT k.id, {IS_SAFE_TO_RETRY} AS is_safe,
+                 least($1, k.deadline, (
+                     SELECT alive_until FROM oncekey.idempotency_nodes AS lease
+                     WHERE lease.owner = k.owner AND alive_until > k.started_at AND NOT ({IS_SAFE_TO_RETRY})
+                 )) AS ended_at
              FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING}
                  AND (k.deadline <= $1
@@ -78,7 +83,10 @@ pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Resu
     let ended = i64::try_from(ended_claims.len()).unwrap_or(i64::MAX);
     let marked_unknown = ended_claims.iter().map(|row| row.try_get::<_, bool>(0).map(u64::from));
     let marked_unknown = marked_unknown.sum::<Result<u64, _>>()?;
-    session.query(DELETE_EXPIRED_LEASES, &params[..1]).await?;
+    // Wait for the last batch of claims, which would otherwise lose their end times.
+    if ended < limit {
+        session.query(DELETE_EXPIRED_LEASES, &params[..1]).await?;
+    }
 
     let rows = session.query(DELETE_EXPIRED_RECORDS, &params).await?;
     let deleted: i64 = rows.first().map_or(Ok(0), |row| row.try_get(0))?;

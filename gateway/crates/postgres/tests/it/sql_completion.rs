@@ -174,3 +174,15 @@ async fn claim_carries_the_routes_limit_on_the_body() {
     assert_eq!(result.unwrap_err(), INVALID_PARAMETER_VALUE);
     call(&db, &format!("{claim}, 201, '{{}}', '12345678', true")).await.unwrap();
 }
+
+/// Until the sweep, the attempt could still commit, so an operator who searched before it has not seen it fail.
+#[tokio::test]
+async fn abandoned_attempt_fails_as_of_the_sweep_and_not_of_its_lease() {
+    let (store, _) = setup(Target::Postgres15).await;
+    let claim = grant_transactional(&store, "k").await;
+    let lease = claim.lifetimes.run / 4;
+    let swept_at = store.heartbeat(claim.owner, lease).await.unwrap().after(2 * lease);
+    store.sweep(swept_at, 10).await.unwrap();
+    let record = store.snapshot(&claim).await.record;
+    assert_eq!((record.state, record.times.ended), (State::Failed, Some(swept_at)));
+}

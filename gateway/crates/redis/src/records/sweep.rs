@@ -21,16 +21,18 @@ pub(crate) async fn sweep(client: &RedisClient, now: Timestamp, limit: u32) -> R
     // Expire claims first, so that a very old claim is also deleted in the same sweep.
     let claims = try_join_all(client.keys().buckets().map(|bucket| find_expired_claims(client, bucket, now, limit)));
     let claims: Vec<_> = claims.await?.into_iter().flatten().take(limit).collect();
-    let mut has_more = claims.len() == limit;
+    let more_claims = claims.len() == limit;
     let marked_unknown = sweep_each(client, claims, mark_unknown).await?;
 
     let (due, more_due) = find_due(client, "expiring", now, limit).await?;
     let ids: Vec<_> = due.iter().filter_map(|(.., id)| Some(OperationId::from_bytes(*id.first_chunk()?))).collect();
-    has_more |= more_due;
+    let mut has_more = more_claims || more_due;
     let deleted = sweep_each(client, records::read_metadata(client, &ids, Some(now)).await?, delete_expired).await?;
 
     // The script deletes expired leases and totals.
-    client.run_per_bucket(|bucket| client.script_at(&SWEEP, bucket, Some(now))).await?;
+    client
+        .run_per_bucket(|bucket| client.script_at(&SWEEP, bucket, Some(now)).arg(if more_claims { "1" } else { "" }))
+        .await?;
     has_more |= audit_log::trim(client, now, limit).await? == limit;
     Ok(SweepStats { deleted, marked_unknown, has_more })
 }
@@ -62,9 +64,8 @@ async fn find_expired_claims(
 
 /// Returns the write that marks a record as unknown, if its claim has expired.
 fn mark_unknown(reading: &Reading) -> Option<Write<'static>> {
-    let found = reading.found.as_ref()?;
-    let record = found.value.decode().ok()?;
-    let unknown = change::on_claim_expiry(&record, found.owner_alive, reading.now)?;
+    let found = reading.found.as_ref()?.metadata().ok()?;
+    let unknown = change::on_claim_expiry(&found.record, found.owner_alive, found.live_until())?;
     Some(Write::put(Purpose::Takeover, unknown, None))
 }
 

@@ -60,17 +60,17 @@ end
 -- Caches the lease expiry of each owner for the duration of this call.
 local leases = {}
 
--- Whether the node that made a record's claim has a valid lease.
-local function is_owner_alive(value)
+-- Returns the lease expiry of the node that made a record's claim, or 0 if it has no lease.
+local function lease_expiry(value)
   local owner = string.sub(value, OWNER, OWNER + 15)
   leases[owner] = leases[owner] or tonumber(redis.call('HGET', prefix .. 'owners', owner)) or 0
-  return now < leases[owner]
+  return leases[owner]
 end
 
--- Builds the reply for a record: {owner alive, value}, or {} if it does not exist.
+-- Builds the reply for a record: {lease expiry, value}, or {} if it does not exist.
 local function snapshot(value)
   if not value then return {} end
-  return { is_owner_alive(value) and 1 or 0, value }
+  return { lease_expiry(value), value }
 end
 
 -- Returns the key TTL of a settled record in milliseconds. The margin keeps rounding from deleting a

@@ -18,7 +18,7 @@ local audit_entry, audit_time = ARGV[9], ARGV[10]
 
 local key = record_prefix .. id
 local old = read_metadata(id) or ''
-if old ~= expected or (owner_must_be_dead and is_owner_alive(old)) then
+if old ~= expected or (owner_must_be_dead and now < lease_expiry(old)) then
   return { stamp, snapshot(read_record(id)) }
 end
 

@@ -17,17 +17,19 @@ const MAX_SWEEP_BYTES: i64 = 8 * 1024 * 1024;
 /// Marks up to `?2` claims that are past their deadline or their node's lease (`alive_until`) at the time
 /// `?1`.
 ///
-/// A claim past its deadline ends as of that deadline, so that its expiry does not depend on how late
-/// the sweep runs. The TTL is capped to prevent an overflow.
+/// A claim ends as of [`live_until`](oncekey_store::RecordSnapshot::live_until), so that its times do not depend on
+/// how late the sweep runs. The TTL is capped to prevent an overflow.
 static MARK_UNKNOWN: Statement = Statement::new(|| {
     format!(
         "UPDATE records SET state = 'unknown', cause = 'owner lost',
-             ended = min(?1, deadline), expires = min(?1, deadline) + min(unknown_ttl, 1 << 62)
-         WHERE seq IN (
-             SELECT seq FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
+             ended = live_until, expires = live_until + min(unknown_ttl, 1 << 62)
+         FROM (
+             SELECT seq, min(?1, deadline, iif(alive_until > started, alive_until, ?1)) AS live_until
+             FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
              WHERE {IS_OPEN} AND state = 'processing'
                  AND (deadline <= ?1 OR alive_until IS NULL OR alive_until <= ?1)
-             LIMIT ?2)"
+             LIMIT ?2) AS expired
+         WHERE records.seq = expired.seq"
     )
 });
 
@@ -59,9 +61,11 @@ pub(crate) fn sweep(
         (deleted, bytes) = (deleted + 1, bytes + size);
     }
 
-    // Every process start adds a lease, so expired ones must be deleted. Later sweeps still find those
-    // nodes' claims, because a missing lease also counts as expired.
-    connection.prepare_cached("DELETE FROM nodes WHERE alive_until <= ?1")?.execute([now.as_micros()])?;
+    // Every process start adds a lease, so expired ones must be deleted. Wait for the last batch of claims, which
+    // would otherwise lose their end times.
+    if marked_unknown < u64::from(limit) {
+        connection.prepare_cached("DELETE FROM nodes WHERE alive_until <= ?1")?.execute([now.as_micros()])?;
+    }
     // Trimming a full audit log requires a scan, so it is postponed until no expired records remain.
     let has_more = bytes >= MAX_SWEEP_BYTES
         || deleted.max(marked_unknown) == u64::from(limit)

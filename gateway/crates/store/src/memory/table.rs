@@ -131,7 +131,9 @@ impl Table {
     /// Returns a record without its response.
     pub(super) fn metadata(&self, id: OperationId, now: Timestamp) -> Option<RecordSnapshot> {
         let record = Record::clone(&self.records.get(&id)?.record);
-        Some(RecordSnapshot { owner_alive: self.is_alive(record.owner, now), record, response: None, now })
+        let lease_expiry = self.owners.get(&record.owner).copied();
+        let owner_alive = self.is_alive(record.owner, now);
+        Some(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now })
     }
 
     /// Returns a record with its response.
