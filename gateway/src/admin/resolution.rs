@@ -1,7 +1,7 @@
 //! Parses the response that resolves an unknown outcome. Parsing is strict because it is replayed to clients.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::{fmt, iter};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,8 +10,8 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::RecordedResponse;
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::{RecordedBody, strip_reserved};
-use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{IgnoredAny, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
@@ -22,6 +22,21 @@ const MAX_HEADER_LINES: usize = 10_000;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 /// Headers of a copied response that are dropped without an error, because the server sets them for each replay.
 const PER_MESSAGE: [&str; 6] = ["alt-svc", "connection", "content-length", "date", "keep-alive", "transfer-encoding"];
+/// Headers that can have only one value. Given two, clients choose different ones or reject the response.
+const SINGLE_VALUED: [&str; 12] = [
+    "access-control-allow-credentials",
+    "access-control-allow-origin",
+    "access-control-max-age",
+    "content-disposition",
+    "content-location",
+    "content-range",
+    "content-type",
+    "etag",
+    "expires",
+    "last-modified",
+    "location",
+    "retry-after",
+];
 
 #[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -123,20 +138,39 @@ fn is_json(headers: &HeaderMap) -> bool {
     media_type == "application/json" || media_type.ends_with("+json")
 }
 
-/// Header lines. Only the list can repeat a name.
+/// Header lines.
 #[derive(Deserialize, ToSchema)]
 #[serde(untagged, expecting = r#"expected headers as {"name":"value"} or [["name","value"]]"#)]
 enum HeaderLines {
-    Object(BTreeMap<String, String>),
+    #[schema(value_type = BTreeMap<String, String>)]
+    Object(#[serde(deserialize_with = "members")] Vec<(String, String)>),
     List(Vec<(String, String)>),
+}
+
+/// Reads every member of an object. A map would silently keep only the last value of a repeated name.
+fn members<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<(String, String)>, D::Error> {
+    struct Members;
+
+    impl<'de> Visitor<'de> for Members {
+        type Value = Vec<(String, String)>;
+
+        fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+            formatter.write_str("an object")
+        }
+
+        fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<Self::Value, A::Error> {
+            iter::from_fn(|| object.next_entry().transpose()).collect()
+        }
+    }
+
+    deserializer.deserialize_map(Members)
 }
 
 /// Parses header lines and removes those that only oncekey may set.
 fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
     let lines = match lines {
         None => Vec::new(),
-        Some(HeaderLines::Object(members)) => members.into_iter().collect(),
-        Some(HeaderLines::List(lines)) => lines,
+        Some(HeaderLines::Object(lines) | HeaderLines::List(lines)) => lines,
     };
     if lines.len() > MAX_HEADER_LINES {
         return Err(format!("the response has {} header lines; allowed: up to {MAX_HEADER_LINES}", lines.len()));
@@ -150,6 +184,9 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
         // Some servers refuse to send a value with whitespace around it.
         let parsed = HeaderName::try_from(&name).ok().zip(HeaderValue::from_bytes(value.as_bytes().trim_ascii()).ok());
         let (name, value) = parsed.ok_or_else(|| format!("header {name:?} has an invalid name or value"))?;
+        if headers.contains_key(&name) && SINGLE_VALUED.contains(&name.as_str()) {
+            return Err(format!("header \"{name}\" is given more than once, but can have only one value; keep one"));
+        }
         headers.append(name, value);
     }
     strip_reserved(&mut headers, &KEY_HEADER);
@@ -169,6 +206,24 @@ mod tests {
         assert_eq!(parse(r#""Alt-Svc": "clear""#, r#""body": "a""#), None);
         assert_eq!(parse(r#""Content-Encoding": "gzip""#, r#""body_base64": "H4sI""#), None);
         assert!(parse(r#""Content-Encoding": "gzip""#, r#""body": "a""#).unwrap().contains("Content-Encoding"));
+    }
+
+    #[test]
+    fn only_a_header_with_a_list_of_values_can_be_repeated() {
+        let parse = |headers: &str| parse_response(format!(r#"{{"status": 201, "headers": {headers}}}"#).as_bytes());
+        for (headers, name) in [
+            (r#"[["Content-Type", "text/plain"], ["Content-Type", "text/plain"]]"#, "content-type"),
+            (r#"{"Content-Type": "text/plain", "content-type": "text/html"}"#, "content-type"),
+            (r#"{"Location": "/orders/1", "Location": "/orders/2"}"#, "location"),
+            (r#"[["ETag", "a"], ["Link", "<a>"], ["ETAG", "b"]]"#, "etag"),
+        ] {
+            let error = parse(headers).err().expect(headers);
+            assert!(error.contains(&format!("\"{name}\" is given more than once")), "{error}");
+        }
+        for headers in [r#"[["Link", "<b>"], ["link", "<a>"]]"#, r#"{"Link": "<b>", "Link": "<a>"}"#] {
+            let Ok(RecordAction::Resolve(Some(response))) = parse(headers) else { panic!("{headers}") };
+            assert_eq!(Vec::from_iter(response.headers.get_all("link")), ["<b>", "<a>"], "{headers}");
+        }
     }
 
     #[test]

@@ -105,6 +105,7 @@ async function responseForm(page) {
     [{ body: "{" }, "the Content-Type is JSON, but the body is not"],
     [{ body, headers: `${json}Location /orders/7` }, "“Location /orders/7” must have the form"],
     [{ headers: `${json}Location: /заказы/7/` }, "percent-encode"],
+    [{ headers: `${json}content-type: text/plain` }, '"content-type" is given more than once'],
     [{ headers: `${json}Set-Cookie: a=1` }, "never replayed"],
     [{ headers: `${json}Location: https://shop.example/orders/7\n\nLink: <a>\nLink: <b>` }, null],
   ]) {
