@@ -33,6 +33,7 @@ const FILES: &[(&str, &str, &str)] = &[
     asset!("input.js", JAVASCRIPT),
     asset!("listing.js", JAVASCRIPT),
     asset!("main.js", JAVASCRIPT),
+    asset!("outage.js", JAVASCRIPT),
     asset!("record.js", JAVASCRIPT),
     asset!("records.js", JAVASCRIPT),
     asset!("store.js", JAVASCRIPT),

@@ -123,7 +123,7 @@ async function saysWhatBulkPurgeLeaves(page) {
   await search(page, "acc-other");
   await page.route("**/api/v1/records/purge", async (route) => {
     const isDryRun = route.request().postDataJSON().dry_run;
-    const found = isDryRun ? await (await route.fetch()).json() : { changed: 1 };
+    const found = isDryRun ? await (await route.fetch()).json() : { matched: 1, changed: 1 };
     return route.fulfill({ json: { ...found, skipped: 1, has_more: true } });
   });
   await page.locator("#bulk").click();
@@ -132,7 +132,7 @@ async function saysWhatBulkPurgeLeaves(page) {
   await page.locator("#change-description", { hasText: /1 record,.* It skips 1 running operation.* leaves out at least 1/ }).waitFor();
   await page.screenshot({ path: `${screenshots}/bulk-purge.png` });
   await page.locator("#change-apply").click();
-  await page.locator("#change-result", { hasText: "Purged 1 of 1 record. More records match" }).waitFor();
+  await page.locator("#change-result", { hasText: "Purged 1 of 1 record. At least 2 matching records are left" }).waitFor();
   await page.locator("#change-cancel").click();
   await page.unroute("**/api/v1/records/purge");
 }

@@ -1,6 +1,6 @@
 // Renders entries of the audit log: who resolved or purged which record, and why.
 
-import { button, clipped, element, relativeTime, sourceNote } from "/dashboard/dom.js";
+import { button, element, relativeTime, sourceNote, wrapped } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
 import { navigate } from "/dashboard/url.js";
 
@@ -14,7 +14,7 @@ export function describeEntry({ action, before, after, response_status: status, 
 /** Returns a table row with the columns When, Change, Scope, Key and Reason. */
 export function auditRow(entry) {
   const { at, id, scope, key, reason } = entry;
-  const open = id && button(clipped(key || id), () => navigate({ id }), { class: "link code", "data-id": id });
-  const cells = [relativeTime(at), describeEntry(entry), id && [clipped(scope), sourceNote(entry)], open, escapeInvisible(reason || "–")];
+  const open = id && button(wrapped(key || id), () => navigate({ id }), { class: "link code", "data-id": id });
+  const cells = [relativeTime(at), describeEntry(entry), id && [wrapped(scope), sourceNote(entry)], open, escapeInvisible(reason || "–")];
   return element("tr", cells.map((content) => element("td", content)));
 }

@@ -25,11 +25,14 @@ export const badge = (text, color) => element("span", text, { class: `badge ${co
 /** Shows client-supplied text exactly. A space at either end is escaped, because nobody would see it. */
 export const exact = (text, attributes = { class: "code" }) => element("bdi", escapeInvisible(text).replace(/^ | $/g, "\\u{20}"), attributes);
 
+/** Like `exact`, for a table's cell. It is never cut off, because two scopes or keys can differ in any one character. */
+export const wrapped = (text) => exact(text, { class: "wrapped" });
+
 /** Like `exact`, on one line. The tooltip has the part that does not fit. */
-export const clipped = (text) => exact(text, { class: "clipped", title: escapeInvisible(text) });
+const clipped = (text) => exact(text, { class: "clipped", title: escapeInvisible(text) });
 
 /** Says where the scope of a record or an audit entry came from. The same value from another source is another caller. */
-export const sourceNote = (record) => element("span", [" from ", clipped(sourceName(record))], { class: "note" });
+export const sourceNote = (record) => element("span", [" from ", wrapped(sourceName(record))], { class: "note" });
 
 /** Shows pairs of a label and its content. */
 export const details = (rows) =>

@@ -4,16 +4,19 @@
 // record versions existed when the operator last asked for the list, with Search or Refresh. See `wasAskedFor`.
 
 import { getFromStore } from "/dashboard/api.js";
-import { byId, readNotice, update } from "/dashboard/dom.js";
+import { byId, element, readNotice, update } from "/dashboard/dom.js";
 
 const PAGE_SIZE = 20;
 /** The most items that the admin API returns at once. */
 const MAX_LIMIT = 1000;
-/**
- * A query is repeated only after this many times its duration, so that a scan does not keep a large store busy. A failed
- * query without a filter is exempt, because it was waiting for the store and not scanning it.
- */
-const REST_FACTOR = 10;
+/** A scan that takes the server longer than this is repeated only on request, so that an open tab does not keep a large store busy. */
+const SLOW_SCAN_MS = 100;
+/** Every store has an index of the records in these states. */
+const INDEXED_STATES = ["processing", "unknown"];
+
+const hasFilter = (filter) => Object.values(filter).some(Boolean);
+/** Any other query is slow only while it waits for the store, and must be repeated once the store is back. */
+const mayScan = (filter) => hasFilter(filter) && !INDEXED_STATES.includes(filter.state);
 
 /** Requests a page of the list at `/api/v1/ID`. Empty parameters are left out. */
 export const getList = (id, parameters, signal) =>
@@ -25,14 +28,16 @@ async function readItems(id, parameters, cursor, count, signal) {
   const unchanged = [];
   let next = cursor;
   let readAt;
+  let durationMs = 0;
   do {
     const page = await getList(id, { ...parameters, cursor: next, limit: Math.min(count - items.length, MAX_LIMIT) }, signal);
     items.push(...page[id]);
     unchanged.push(...(page.unchanged ?? []));
     readAt ??= page.read_at;
+    durationMs += page.durationMs;
     next = page.next;
   } while (next && items.length < count);
-  return { items, next, readAt, unchanged };
+  return { items, next, readAt, unchanged, durationMs };
 }
 
 export class Listing {
@@ -44,7 +49,7 @@ export class Listing {
   #options;
   /** Each load aborts the previous one, whose answer is then dropped. */
   #latestLoad = new AbortController();
-  #refreshAt = Infinity;
+  #isRepeated = false;
   /** The versions that existed when the operator last asked for the list. */
   #askedVersions = new Set();
   /** The store's time of that read, if it left pages unread. */
@@ -94,7 +99,7 @@ export class Listing {
     this.#latestLoad.abort();
     this.#latestLoad = new AbortController();
     const [{ filter }, { signal }, started] = [this, this.#latestLoad, new Date()];
-    this.#refreshAt = Infinity;
+    this.#isRepeated = false;
     byId(`${id}-more`).disabled = true;
     const parameters = { ...filter, as_of: isAsked ? null : this.#askedAt };
     const page = await readItems(id, parameters, cursor, count, signal).catch((error) => ({ error }));
@@ -102,9 +107,9 @@ export class Listing {
     byId(`${id}-more`).disabled = false;
     // An invalid filter would fail again. A list of several pages stays still, so that its rows do not move away from
     // the pointer.
-    const isRepeated = page.error ? page.error.status !== 400 : !cursor && !page.next && page.items.length <= PAGE_SIZE;
-    const hasFilter = Object.values(filter).some(Boolean);
-    if (isRepeated) this.#refreshAt = Date.now() + (page.error && !hasFilter ? 0 : REST_FACTOR * (Date.now() - started));
+    const isRepeatable = page.error ? page.error.status !== 400 : !cursor && !page.next && page.items.length <= PAGE_SIZE;
+    const isSlow = mayScan(filter) && (page.error ?? page).durationMs > SLOW_SCAN_MS;
+    this.#isRepeated = isRepeatable && !isSlow;
     if (page.error) {
       this.#render(page.error.message, "error");
       return false;
@@ -116,14 +121,15 @@ export class Listing {
       this.#askedAt = page.next && page.readAt;
     }
     for (const version of page.unchanged) this.#askedVersions.add(version);
-    if (!cursor) update(byId(`${id}-age`), readNotice(started, () => this.ask()));
-    this.#render(this.items.length > 0 ? "" : emptyText(hasFilter));
+    const slowNote = element("span", isSlow ? "This search is slow, so it does not refresh by itself. " : "");
+    if (!cursor) update(byId(`${id}-age`), [slowNote, ...readNotice(started, () => this.ask())]);
+    this.#render(this.items.length > 0 ? "" : emptyText(hasFilter(filter)));
     return true;
   }
 
-  /** Repeats a query whose answer fits on one page, or that failed while the store was unavailable. */
+  /** Repeats a query whose answer fits on one page, or that failed during an outage, unless it is a slow scan. */
   refreshIfDue() {
-    if (Date.now() >= this.#refreshAt) this.reload();
+    if (this.#isRepeated) this.reload();
   }
 
   #render(message, className = "") {

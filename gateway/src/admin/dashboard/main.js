@@ -1,9 +1,10 @@
 // The entry point. Polls the admin API while the tab is visible.
 
 import { get } from "/dashboard/api.js";
-import { isDown, renderAttention, renderStatus } from "/dashboard/attention.js";
+import { renderAttention } from "/dashboard/attention.js";
 import { byId, refreshRelativeTimes } from "/dashboard/dom.js";
 import { formatDuration, formatTime } from "/dashboard/format.js";
+import { findOutage } from "/dashboard/outage.js";
 import { initRecord } from "/dashboard/record.js";
 import { initSearch, loadAttentionRecords, refreshLists } from "/dashboard/records.js";
 import { renderStore } from "/dashboard/store.js";
@@ -11,6 +12,8 @@ import { renderKeyReuse, renderTraffic, renderUnmatched } from "/dashboard/traff
 import { follow, navigate } from "/dashboard/url.js";
 
 const POLL_INTERVAL_MS = 5000;
+/** The records that need attention have an index, so a read that takes this long is waiting for something else. */
+const OVERDUE_MS = 10_000;
 const DEFAULT_RANGE = "15m";
 
 const ranges = byId("range").elements.range;
@@ -19,7 +22,8 @@ let gateway = null;
 let records = null;
 /** Counts refreshes, so that a slow response never replaces a newer one. */
 let latestRefresh = 0;
-let isLoadingRecords = false;
+/** When the running read of `records` started, or null if there is none. */
+let recordsRequestedAt = null;
 
 async function refreshGateway() {
   const refresh = ++latestRefresh;
@@ -30,12 +34,11 @@ async function refreshGateway() {
   );
   if (refresh !== latestRefresh) return;
   // Read the records again after an outage, or the lists would keep showing its errors.
-  const hasRecovered = gateway && isDown(gateway) && !isDown(result);
+  const hasRecovered = gateway && findOutage(gateway) && !findOutage(result);
   gateway = result;
   if (hasRecovered) document.dispatchEvent(new Event("recordschange"));
   document.body.classList.toggle("stale", Boolean(gateway.error));
   if (gateway.status) selectLayout(gateway.status.has_proxy);
-  renderStatus(gateway.status ?? null, gateway.metrics);
   renderAttention(gateway, records);
   if (!gateway.error) renderGateway(gateway);
 }
@@ -63,11 +66,16 @@ function renderGateway({ status, metrics, unmatched, keyReuse }) {
 }
 
 async function refreshRecords() {
-  if (isLoadingRecords || !gateway?.status) return;
-  isLoadingRecords = true;
-  // Keep the last answer after an error. Its operations still need attention.
-  records = await loadAttentionRecords().catch((error) => ({ ...records, error }));
-  isLoadingRecords = false;
+  if (!gateway?.status) return;
+  if (recordsRequestedAt === null) {
+    recordsRequestedAt = Date.now();
+    // Keep the last answer after an error. Its operations still need attention.
+    records = await loadAttentionRecords().catch((error) => ({ ...records, error }));
+    recordsRequestedAt = null;
+  } else if (Date.now() - recordsRequestedAt >= OVERDUE_MS) {
+    // The gateway has just answered a later request, so the read is waiting for the store.
+    records = { ...records, isOverdue: true };
+  }
   renderAttention(gateway, records);
 }
 

@@ -2,7 +2,7 @@
 
 import { auditRow } from "/dashboard/audit.js";
 import { isRecordedError, openBulkDialog } from "/dashboard/change.js";
-import { button, byId, clipped, element, exact, formValues, numberCell, relativeTime, requestLine, sourceNote } from "/dashboard/dom.js";
+import { button, byId, element, exact, formValues, numberCell, relativeTime, requestLine, sourceNote, wrapped } from "/dashboard/dom.js";
 import { formatName, formatNumber, sourceName } from "/dashboard/format.js";
 import { similarFilters, UUID } from "/dashboard/input.js";
 import { getList, Listing } from "/dashboard/listing.js";
@@ -44,8 +44,8 @@ export function summaryRow(record) {
     element("td", open),
     element("td", requestLine(record)),
     element("td", [result, deadline]),
-    element("td", clipped(record.scope)),
-    element("td", clipped(record.key), { class: "code" }),
+    element("td", wrapped(record.scope)),
+    element("td", wrapped(record.key), { class: "code" }),
     element("td", relativeTime(record.started_at)),
   ]);
 }

@@ -3,7 +3,7 @@
 // `MetricsView` in metrics_history.rs defines the data.
 
 import { Chart, TIME_STEPS } from "/dashboard/chart.js";
-import { badge, button, byId, clipped, element, numberCell, requestLine, update, updateTable } from "/dashboard/dom.js";
+import { badge, button, byId, element, numberCell, requestLine, update, updateTable, wrapped } from "/dashboard/dom.js";
 import {
   formatCount, formatDuration, formatName, formatNumber, formatPercent, formatRate, formatSeconds, ratio,
 } from "/dashboard/format.js";
@@ -97,7 +97,7 @@ function tiles(total) {
 
 function routeRow(row) {
   const { route, requests } = row;
-  const name = button(clipped(route), () => showRecords({ route }), { class: "link" });
+  const name = button(wrapped(route), () => showRecords({ route }), { class: "link" });
   const unknown = formatNumber(requests.unknown);
   return element("tr", [
     element("td", [name, route === "*" ? element("span", " any path", { class: "note" }) : null]),
@@ -132,7 +132,7 @@ export function renderUnmatched({ paths }, seconds) {
 /** Renders a response of `/api/v1/key-reuse`. */
 export function renderKeyReuse({ scopes }) {
   updateTable("scopes", scopes.slice(0, MAX_SCOPES).map(({ scope, count }) => element("tr", [
-    element("td", button(clipped(scope), () => showRecords({ scope }), { class: "link" })),
+    element("td", button(wrapped(scope), () => showRecords({ scope }), { class: "link" })),
     numberCell(formatNumber(count)),
   ])));
 }

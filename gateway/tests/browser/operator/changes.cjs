@@ -1,7 +1,7 @@
 // A change applies only to what the operator saw, and its result is reported as it happened.
 
 const assert = require("node:assert/strict");
-const { admin, delayAnswer, field, open, order, rows, search, storedKeys, unknownOrders, waitForText } = require("./steps.cjs");
+const { admin, delayAnswer, field, open, order, rows, screenshot, search, storedKeys, unknownOrders, waitForText } = require("./steps.cjs");
 
 const isChange = (request) => request.method() !== "GET" && !request.postDataJSON().dry_run;
 
@@ -72,7 +72,7 @@ async function bulkChangeOfCountedRecords(page) {
   await order("acc-1", "retried");
   await order("acc-1", "new");
   await apply(page);
-  await waitForText(page, "#change-result", "Purged 2 of 3 records. The others are in use, or have changed");
+  await waitForText(page, "#change-result", "Purged 2 of 3 records. 2 matching records are left");
   assert.deepEqual(await storedKeys(), ["new", "retried"]);
 }
 
@@ -90,7 +90,7 @@ async function bulkChangeOfOutdatedList(page) {
   await page.getByLabel("Resolve as failed").check();
   await apply(page);
   assert.deepEqual(await storedKeys("?state=unknown"), ["order-0", "order-1", "order-2", "order-24", "order-3", "order-4"]);
-  await waitForText(page, "#change-result", "Resolved 19 of 19 records. More records match");
+  await waitForText(page, "#change-result", "Resolved 19 of 19 records. 6 matching records are left");
 }
 
 async function bulkChangeOfLaterPages(page) {
@@ -109,6 +109,75 @@ async function bulkChangeOfLaterPages(page) {
   assert.deepEqual(await storedKeys(), ["never-listed"]);
 }
 
+async function bulkChangeLeavesNewRecord(page) {
+  for (const key of ["order-1", "order-2"]) await order("acc-1", key);
+  await open(page, "?scope=acc-1");
+  await rows(page).nth(1).waitFor();
+  const result = page.locator("#change-result", { hasText: "Purged" });
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await order("acc-1", "new");
+  await apply(page);
+  assert.match(await result.innerText(), /^Purged 2 of 2 records. 1 matching record is left.*select Refresh/);
+  assert.equal(await result.getAttribute("class"), "warning");
+  await screenshot(page, "bulk-record-left");
+
+  await page.locator("#change-cancel").click();
+  await rows(page, "after your search").waitFor();
+  await page.locator("#records-age").getByRole("button", { name: "Refresh" }).click();
+  await rows(page, "after your search").waitFor({ state: "detached" });
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await apply(page);
+  assert.deepEqual([await result.innerText(), await result.getAttribute("class")], ["Purged 1 of 1 record.", "ok"]);
+  assert.deepEqual(await storedKeys(), []);
+}
+
+async function bulkChangeKeepsInput(page) {
+  await unknownOrders("acc-1", 25);
+  await open(page, "?state=unknown");
+  await rows(page).nth(19).waitFor();
+  await page.locator("#bulk").click();
+  await page.getByLabel("Resolve as completed").check();
+  const fields = { status: "402", headers: "Content-Type: text/plain", body: "refunded", reason: "checked with the bank" };
+  for (const [name, value] of Object.entries(fields)) await page.locator(`#change [name=${name}]`).fill(value);
+  const entered = () => page.locator("#change-form").evaluate((form) => Object.fromEntries(new FormData(form)));
+
+  // The first attempt fails, which must not cost the input either.
+  await page.route(/cursor=/, (route) => route.abort(), { times: 1 });
+  for (const [selector, text] of [["#change-result", "could not be read"], ["#change-description", "affects 25 records"]]) {
+    await page.getByRole("button", { name: "List the remaining pages" }).click();
+    await waitForText(page, selector, text);
+    assert.deepEqual(await entered(), { as: "completed", ...fields });
+  }
+  assert.equal(await page.locator("#change-apply").innerText(), "Resolve 25 records");
+  await screenshot(page, "bulk-input-kept");
+  await apply(page);
+  const { status, body } = await order("acc-1", "order-0");
+  assert.deepEqual([status, body], [402, "refunded"]);
+}
+
+/** The Rust test has killed a gateway that was running 50 operations. */
+async function bulkChangeAfterCrash(page) {
+  // The operations become unknown once that gateway's lease expires.
+  while ((await storedKeys("?state=unknown")).length < 50);
+  await open(page, "?state=unknown");
+  await rows(page).nth(19).waitFor();
+  // The second page is read before a sweep has stored the new state, and the third page after it.
+  await page.locator("#records-more").click();
+  await rows(page).nth(39).waitFor();
+  await admin("sweep", {});
+
+  await page.locator("#bulk").click();
+  await page.getByRole("button", { name: "List the remaining pages" }).click();
+  await rows(page).nth(49).waitFor();
+  assert.equal(await rows(page, "after your search").count(), 0);
+  await page.getByLabel("Resolve as failed").check();
+  await apply(page);
+  assert.equal(await page.locator("#change-result", { hasText: "Resolved" }).innerText(), "Resolved 50 of 50 records.");
+  await screenshot(page, "bulk-after-crash");
+}
+
 async function resolveAllAsFailed(page) {
   await page.locator("#bulk").click();
   await page.getByLabel("Resolve as failed").check();
@@ -118,7 +187,7 @@ async function resolveAllAsFailed(page) {
 
 async function bulkChangeAfterPoll(page) {
   for (const key of ["checked", "retried"]) await order("acc-1", key, 502);
-  await open(page, "?scope=acc-1");
+  await open(page, "?state=unknown");
   await rows(page).nth(1).waitFor();
   await admin("records/resolve", { filter: { key: "retried" }, as: "failed" });
   for (const key of ["retried", "new"]) await order("acc-1", key, 502);
@@ -238,5 +307,5 @@ async function lostResult(page) {
 module.exports = {
   purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, bulkChangeOfOutdatedList,
   bulkChangeOfLaterPages, bulkChangeAfterPoll, bulkChangeAfterChange, bulkChangeAfterLateOutcome, bulkChangeOfTwoSources,
-  doubleClick, lateResult, lostResult,
+  bulkChangeLeavesNewRecord, bulkChangeKeepsInput, bulkChangeAfterCrash, doubleClick, lateResult, lostResult,
 };

@@ -2,7 +2,7 @@
 
 const assert = require("node:assert/strict");
 
-const [dashboard, gateway, token, readToken] = process.argv.slice(3);
+const [dashboard, gateway, token, readToken, screenshots] = process.argv.slice(3);
 
 /**
  * Sends an order, to which the upstream responds with `status`. A 502 leaves it unknown, and a 429 failed. `scope` is an
@@ -40,6 +40,15 @@ const open = (page, query = "", secret = token) => page.goto(`${dashboard}/${que
 const field = (page, name) => page.locator(`#search [name=${name}]`);
 const rows = (page, text = "") => page.locator("#records tbody tr", { hasText: text });
 const waitForText = (page, selector, text) => page.locator(selector, { hasText: text }).waitFor();
+const screenshot = (page, name, options) => page.screenshot({ path: `${screenshots}/${name}.png`, ...options });
+
+/** Makes the page poll now instead of in five seconds, and waits until it has started its reads of the store. */
+async function poll(page) {
+  const read = page.waitForRequest("**/api/v1/records?state=unknown&limit=50");
+  await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+  await read;
+  await page.evaluate(() => fetch("/healthz").then((response) => response.text()));
+}
 
 /** Fills in the search form, and waits until `count` records are listed. */
 async function search(page, filter, count) {
@@ -73,4 +82,6 @@ async function delayAnswer(page, matches) {
   return { handled: handled.promise, release };
 }
 
-module.exports = { admin, delayAnswer, field, open, order, readToken, rows, search, storedKeys, token, unknownOrders, waitForText };
+module.exports = {
+  admin, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, storedKeys, token, unknownOrders, waitForText,
+};

@@ -1,7 +1,7 @@
 // The page shows what its URL names, from the latest answer, and marks what may be outdated.
 
 const assert = require("node:assert/strict");
-const { admin, delayAnswer, field, open, order, readToken, rows, search, token, unknownOrders, waitForText } = require("./steps.cjs");
+const { admin, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, token, unknownOrders, waitForText } = require("./steps.cjs");
 
 async function lateRecord(page) {
   const first = await order("acc-1", "order-a");
@@ -50,47 +50,65 @@ async function listKeepsPages(page) {
   assert.match(await rows(page).nth(50).innerText(), /^failed/);
 }
 
-/** The Rust test waits for the line that this prints. */
-async function hangingStore(page) {
+async function slowSignIn(page) {
   await order("acc-1", "order-1", 502);
-  await open(page);
-  await waitForText(page, "#alerts li", "1 operation with an unknown outcome");
+  await page.clock.install();
+  await open(page, "", "wrong");
+  await waitForText(page, "#token", "Invalid token.");
+  await page.clock.fastForward(20_000);
+  await page.getByRole("textbox", { name: "Token" }).fill(token);
+  await page.keyboard.press("Enter");
+  await rows(page, "order-1").waitFor();
 
-  console.log("hold the store");
-  await waitForText(page, "#status-store", "failing");
-  for (const scope of ["acc-2", "acc-3", "acc-4", "acc-5"]) await search(page, { scope }, 0);
-  // A poll fails if the searches hold all of the browser's connections.
-  const poll = await page.waitForRequest("**/api/v1/status");
-  assert.ok(await poll.response(), "the gateway's status is still read");
-  await waitForText(page, "#alerts li", "The store is unavailable");
-  await waitForText(page, "#alerts li", /1 operation with an unknown outcome.*may be out of date/);
+  await order("acc-1", "order-2");
+  await rows(page, "order-2").waitFor();
 }
 
-/** The Rust test waits for the lines that this prints. */
-async function outage(page) {
+async function slowSearch(page) {
   await order("acc-1", "order-1", 502);
-  await open(page);
-  await waitForText(page, "#alerts li", "1 operation with an unknown outcome");
+  let searches = 0;
+  // The search becomes slow once it finds a second record. A real scan would need a million records for that.
+  await page.route("**/api/v1/records?scope=acc-1&*", async (route) => {
+    searches++;
+    const response = await route.fetch();
+    const durationMs = (await response.json()).records.length > 1 ? 2000 : 1;
+    const timing = response.headers()["server-timing"]?.replace(/\d+/, durationMs);
+    await route.fulfill({ response, headers: { ...response.headers(), "server-timing": timing ?? "" } });
+  });
+  await open(page, "?scope=acc-1");
   await rows(page, "order-1").waitFor();
-  const notice = page.getByRole("region", { name: "Records", exact: true }).getByText("this list may be out of date");
-  const opacity = () => page.locator("#records").evaluate((table) => Number(getComputedStyle(table).opacity));
+  await order("acc-1", "order-2");
+  await rows(page, "order-2").waitFor();
 
-  console.log("stop the store");
-  await waitForText(page, "#status-store", "failing");
-  assert.ok(await notice.isVisible());
-  assert.ok(await opacity() < 1);
-  await page.waitForResponse((response) => response.url().includes("state=unknown") && response.status() === 503);
-  // The page does not repeat this failed search, so only the store's recovery can make it load the list again.
-  await page.route("**/api/v1/records?limit=20", (route) => route.fulfill({ status: 400 }));
-  await page.getByRole("button", { name: "Search", exact: true }).click();
-  await waitForText(page, "#records-message", "HTTP 400");
-  await page.unrouteAll();
-  assert.match(await page.locator("#alerts").innerText(), /1 operation with an unknown outcome.*may be out of date/);
+  await order("acc-1", "order-3");
+  const earlierSearches = searches;
+  await poll(page);
+  assert.equal(searches, earlierSearches);
+  await waitForText(page, "#records-age", "does not refresh by itself");
+  await screenshot(page, "slow-search", { fullPage: true });
+  await page.locator("#records-age").getByRole("button", { name: "Refresh" }).click();
+  await rows(page, "order-3").waitFor();
+}
 
-  console.log("start the store");
-  await notice.waitFor({ state: "hidden" });
-  assert.equal(await opacity(), 1);
-  await page.locator("#records-message").waitFor({ state: "hidden" });
+async function longNames(page) {
+  const names = ["a-eu", "b-eu", "b-us"].map((end) => `organizations/acme-holdings/accounts/production-${end}`);
+  for (const name of names) {
+    await order(name, name.replaceAll("/", "-"), 502);
+    await order(name, "0f0e0d0c-0b0a-4908-8706-050403020100");
+    await order(name, "0f0e0d0c-0b0a-4908-8706-050403020100", 201, '{"other":1}');
+    await admin("records/purge", { filter: { scope: name, state: "completed" } });
+  }
+  await open(page);
+  for (const width of [1280, 800, 360]) {
+    await page.setViewportSize({ width, height: 900 });
+    for (const table of ["attention", "scopes", "records", "audit"]) {
+      await page.locator(`#${table} tr`, { hasText: "acme-holdings" }).nth(2).waitFor();
+      const overflows = await page.locator(`#${table} :is(td, bdi)`)
+        .evaluateAll((nodes) => nodes.filter((node) => node.scrollWidth > node.clientWidth).length);
+      assert.equal(overflows, 0, `#${table} at a width of ${width}`);
+    }
+    await screenshot(page, `long-names-${width}`, { fullPage: true });
+  }
 }
 
 async function urlHoldsView(page) {
@@ -215,6 +233,6 @@ async function auditLogNamesSource(page) {
 }
 
 module.exports = {
-  lateRecord, listFollowsStore, listKeepsPages, hangingStore, outage, urlHoldsView, threeOutcomes, auditLogAndSignOut,
-  backAfterSignOut, indentedBody, responseNotStored, auditLogNamesSource,
+  lateRecord, listFollowsStore, listKeepsPages, slowSignIn, slowSearch, longNames, urlHoldsView, threeOutcomes,
+  auditLogAndSignOut, backAfterSignOut, indentedBody, responseNotStored, auditLogNamesSource,
 };

@@ -4,8 +4,9 @@
 
 use oncekey_testkit::{CloseMode, CountingUpstream, FaultProxy, PostgresServer, Process, TEST_TIMEOUT, node};
 
-use crate::gateway::harness::Gateway;
-use crate::server::start_postgres;
+use crate::exactly_once::Sql;
+use crate::gateway::harness::{Gateway, keyed};
+use crate::server::{postgres_url, start_postgres};
 
 const TOKENS: [(&str, &str); 2] = [("TOKEN", "read-write-token"), ("READ_TOKEN", "read-only-token")];
 const SETTINGS: &str = "[defaults]\nscope = ['header:X-Account-Id', 'header:X-Partner-Id']\n\
@@ -15,7 +16,8 @@ fn start_browser(gateway: &Gateway, scenario: &str) -> Process {
     let mut browser = node().expect("Node.js is installed");
     browser.args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/operator/main.cjs"), scenario]);
     browser.args([gateway.admin, gateway.address].map(|address| format!("http://{address}")));
-    Process::start(browser.args(TOKENS.map(|(_, token)| token))).expect("start Node.js")
+    browser.args(TOKENS.map(|(_, token)| token)).arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
+    Process::start(&mut browser).expect("start Node.js")
 }
 
 async fn assert_succeeds(mut browser: Process) {
@@ -45,6 +47,11 @@ scenarios! {
     chromium_bulk_change_spares_what_the_list_added_by_itself: "bulkChangeAfterPoll",
     chromium_bulk_change_spares_what_a_reload_after_a_change_added: "bulkChangeAfterChange",
     chromium_bulk_change_needs_one_scope_source: "bulkChangeOfTwoSources",
+    chromium_bulk_change_counts_what_it_has_left: "bulkChangeLeavesNewRecord",
+    chromium_bulk_change_keeps_its_input_while_it_lists_pages: "bulkChangeKeepsInput",
+    chromium_list_refreshes_after_a_slow_sign_in: "slowSignIn",
+    chromium_slow_search_is_repeated_only_on_request: "slowSearch",
+    chromium_long_scopes_and_keys_are_shown_in_full: "longNames",
     chromium_double_click_makes_one_change: "doubleClick",
     chromium_late_result_stays_out_of_another_dialog: "lateResult",
     chromium_lost_result_is_reported_as_uncertain: "lostResult",
@@ -107,4 +114,45 @@ async fn chromium_blames_a_store_that_hangs_and_keeps_its_alerts() {
         proxy.hold();
     }
     assert_succeeds(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_blames_a_gateway_that_has_stopped() {
+    let upstream = CountingUpstream::start().await;
+    let mut gateway = Gateway::start_with_env(&TOKENS, &upstream.url(), SETTINGS).await;
+    let browser = start_browser(&gateway, "stoppedGateway");
+    if browser.stdout().wait_for("stop the gateway").await.is_ok() {
+        gateway.process.kill9().await.expect("SIGKILL");
+    }
+    assert_succeeds(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_blames_a_locked_table_in_two_tabs() {
+    let (upstream, store) = (CountingUpstream::start().await, postgres_url().await);
+    let gateway = Gateway::on_store_with_env(&TOKENS, &store, &upstream.url(), SETTINGS).await;
+    let (sql, browser) = (Sql::connect(&store).await, start_browser(&gateway, "lockedTable"));
+    if browser.stdout().wait_for("lock the table").await.is_ok() {
+        sql.execute("BEGIN; LOCK TABLE oncekey.idempotency_keys").await;
+        _ = browser.stdout().wait_for("release the table").await;
+        sql.execute("COMMIT").await;
+    }
+    assert_succeeds(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_bulk_change_covers_all_records_of_a_crashed_gateway() {
+    let (upstream, settings) = (CountingUpstream::start().await, format!("node_lease = '3s'\n{SETTINGS}"));
+    let mut crashed = Gateway::start_with_env(&TOKENS, &upstream.url(), &settings).await;
+    let request = |number| keyed(&format!("order-{number}")).header("x-test-gate", "never");
+    let running: Vec<_> = (0..50).map(|number| crashed.send_in_background(&request(number))).collect();
+    upstream.wait_for_requests(50).await;
+    drop(running);
+    crashed.process.kill9().await.expect("SIGKILL");
+
+    let restarted = crashed.start_peer_with_env(&TOKENS, &upstream.url(), SETTINGS).await;
+    assert_succeeds(start_browser(&restarted, "bulkChangeAfterCrash")).await;
 }
