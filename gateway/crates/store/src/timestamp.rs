@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// Microseconds since the Unix epoch, according to the store's clock.
 ///
-/// Displayed in RFC 3339 format. A value outside the years 1970 to 9999 is displayed as the nearest within them.
+/// Displayed in RFC 3339 format. A value before 1970, or after the last time that jiff supports, is displayed as that limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
@@ -50,7 +50,7 @@ mod tests {
             (1_700_000_000_000_001, "2023-11-14T22:13:20.000001Z"),
             (1_700_000_000_000_000, "2023-11-14T22:13:20.000000Z"),
             (i64::MIN, "1970-01-01T00:00:00.000000Z"),
-            (i64::MAX, "9999-12-31T23:59:59.999999Z"),
+            (i64::MAX, "9999-12-30T22:00:00.999999Z"),
         ] {
             assert_eq!(Timestamp::from_micros(micros).to_string(), text);
         }
