@@ -15,7 +15,7 @@ use crate::admin::request::{Body, FilterJson, Params, encode_cursor, parse_json,
 use crate::admin::resolution::{ResponseJson, TargetState};
 use crate::admin::response::{ApiError, ApiResult};
 use crate::admin::schema::{RecordState, StatusClass};
-use crate::admin::session::OPEN_TRANSACTION;
+use crate::admin::session::MISSING_RECORD;
 use crate::admin::view::{ListView, RecordDetail};
 
 /// Lists unexpired records, newest claim first.
@@ -189,6 +189,6 @@ fn parse_id(path: IdPath) -> Result<OperationId, ApiError> {
 fn not_found() -> ApiError {
     ApiError::new(
         StatusCode::NOT_FOUND,
-        format!("There is no record with this ID, or it has expired. {OPEN_TRANSACTION}"),
+        format!("There is no record with this ID. {MISSING_RECORD}"),
     )
 }

@@ -27,7 +27,8 @@ const SWEEP_BATCH_SIZE: u32 = 100;
 const CONCURRENT_READS: usize = 16;
 
 /// Explains why a record that an operator expects may be missing.
-pub(crate) const OPEN_TRANSACTION: &str = "An operation whose transaction is still open is invisible until it commits.";
+pub(crate) const MISSING_RECORD: &str = "An attempt in the application's transaction has no record while it runs, or if it \
+    rolls back, for example after a 5xx. A record can also have expired, have been purged, or be in another namespace.";
 
 /// What the admin API needs from its running node.
 pub trait NodeHandle: Send + Sync {

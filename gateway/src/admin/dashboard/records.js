@@ -11,7 +11,7 @@ import { follow, navigate } from "/dashboard/url.js";
 
 const NO_FILTER = { scope: "", scope_source: "", key: "", route: "", state: "", status: "", older_than: "" };
 const NO_MATCH = "No matching records. Scope, scope source, key and route must match exactly. "
-  + "Expired records are not listed, and an operation whose transaction is still open is invisible until it commits.";
+  + "Expired records are not listed, and an attempt in the application's transaction has no record while it runs, or if it rolls back.";
 const MAX_ATTENTION_RECORDS = 50;
 /** A record that has been processing for longer than this needs attention. */
 export const STUCK_MINUTES = 5;

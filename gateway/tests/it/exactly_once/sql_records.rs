@@ -40,10 +40,19 @@ async fn show_explains_an_open_transaction_and_invents_no_counts() {
     let (store, sql) = migrated().await;
     sql.execute(&format!("BEGIN; SELECT oncekey.complete_text(claim, 201, '{{}}', 'the order') FROM {CLAIM}")).await;
     let show = ["records", "show", "--scope", "acc-1", "--key", "order-1", "--json"];
-    assert_failure(&run(&[&show[..], &["--store", &store]].concat()), 1, &["transaction is still open is invisible"]);
+    assert_failure(&run(&[&show[..], &["--store", &store]].concat()), 1, &["no record while it runs"]);
     sql.execute("COMMIT").await;
     let shown = succeed(&store, &show);
     assert!(shown.contains(r#""attempts":null,"replays":null"#), "{shown}");
+}
+
+#[tokio::test]
+async fn show_explains_an_attempt_that_rolled_back() {
+    let (store, sql) = migrated().await;
+    sql.execute("BEGIN").await;
+    let claimed = sql.client.query_one(&format!("SELECT operation_id::text FROM {CLAIM}"), &[]).await.expect("claim");
+    sql.execute("ROLLBACK").await;
+    assert_failure(&run(&["records", "show", claimed.get(0), "--store", &store]), 1, &["if it rolls back"]);
 }
 
 #[tokio::test]
