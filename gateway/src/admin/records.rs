@@ -187,8 +187,5 @@ fn parse_id(path: IdPath) -> Result<OperationId, ApiError> {
 }
 
 fn not_found() -> ApiError {
-    ApiError::new(
-        StatusCode::NOT_FOUND,
-        format!("There is no record with this ID. {MISSING_RECORD}"),
-    )
+    ApiError::new(StatusCode::NOT_FOUND, format!("There is no record with this ID. {MISSING_RECORD}"))
 }

@@ -63,8 +63,8 @@ pub(crate) async fn change(
         None if id.is_some() || options.yes || change.matched.is_empty() => None,
         None => Some(format!("{verb} {count}{including}?")),
     };
-    if let Some(question) = question
-        && !console.confirm(&question)?
+    if let Some(question) = &question
+        && !console.confirm(question)?
     {
         return Err(Error::failed("Nothing was changed."));
     }
@@ -86,7 +86,29 @@ pub(crate) async fn change(
         let done = target_state.map_or_else(|| "Purged.".to_owned(), |state| format!("Resolved as {state}."));
         console.note(&format!("{done} {retry_message}"));
     }
-    Ok(result?)
+    result?;
+    if question.is_some() {
+        report_left(session, change, console).await?;
+    }
+    Ok(())
+}
+
+/// Searches again after a bulk change that has waited for its confirmation. The operator would otherwise take an account
+/// to be erased, although it has sent another request in the meantime.
+async fn report_left(session: Session<'_>, change: Change, console: &mut Console<'_>) -> Result<(), StoreError> {
+    let Some(filter) = change.filter else { return Ok(()) };
+    let left = match Change::find(session, change.action, filter, usize::MAX, Position::default()).await? {
+        Ok(again) => match again.matched.len() + again.summary(true).skipped.unwrap_or(0) {
+            0 => return Ok(()),
+            count => format_count(count),
+        },
+        Err(_) => "the records of several callers".to_owned(),
+    };
+    console.note(&format!(
+        "The filter still matches {left}. A change leaves out records that are running, or new or changed since the \
+         question, so repeat the command."
+    ));
+    Ok(())
 }
 
 /// Returns `None` for an unreadable record too. A purge must still be possible, because nothing else can free its key.

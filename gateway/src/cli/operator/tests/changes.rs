@@ -313,6 +313,21 @@ async fn confirmation_applies_only_to_the_record_that_it_asked_about() {
     }
 }
 
+#[tokio::test]
+async fn bulk_change_reports_a_record_that_has_appeared_during_its_question() {
+    for command in ["purge --scope acc-1", "resolve --scope acc-1 --as failed"] {
+        let fixture = fixture();
+        insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+        let mut terminal = BufReader::new(SlowYes(|| {
+            insert_record(&fixture, "acc-1", "k-2", samples::unknown()).now_or_never().unwrap();
+        }));
+        let output = try_records_on(&fixture, command, Some(&mut terminal)).await.success();
+        assert!(output.stderr.contains("still matches 1 record."), "{output:?}");
+        let repeated = try_records(&fixture, command, Some("y\n")).await.success();
+        assert!(!repeated.stderr.contains("still matches"), "{repeated:?}");
+    }
+}
+
 /// A terminal that answers "y" after it has called a function.
 struct SlowYes<F>(F);
 
