@@ -105,9 +105,7 @@ async fn only_writes_and_polls_reach_the_gateway() {
         let read = TestRequest::get("/orders?page=2").scope("forged").header("host", "shop.example:8443");
         wait_until("the routes", async || (proxy.send(&read).await.status == 200).then_some(())).await;
         let headers = &api.requests()[0].headers;
-        // nginx's `$host` has no port.
-        let host = if matches!(software, Software::Nginx) { "shop.example" } else { "shop.example:8443" };
-        assert!(headers["host"] == host && !headers.contains_key("x-account-id"), "{software:?}");
+        assert!(headers["host"] == "shop.example:8443" && !headers.contains_key("x-account-id"), "{software:?}");
 
         let user = |request: TestRequest| request.header("authorization", &format!("{software:?}"));
         for is_replay in [false, true] {

@@ -99,7 +99,7 @@ async fn each_operation_takes_effect_once(server: &str) {
         server {{
             listen {plain}; listen {tls} ssl; ssl_certificate server.pem; ssl_certificate_key server.key;
             proxy_http_version 1.1;
-            proxy_set_header Host $host:$server_port;
+            proxy_set_header Host $http_host;
             proxy_set_header X-Forwarded-Proto $proto;
             proxy_set_header X-Scheme $scheme;
             location / {{ proxy_pass http://{gateway}; }}
