@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use tokio_postgres::NoTls;
-
 use super::Store;
+use crate::exactly_once::Sql;
 
 /// Every store has the same recipes, responses and envelopes, so only this query looks inside the records. Another
 /// test compares PostgreSQL's whole schema.
@@ -46,9 +45,8 @@ const REDIS: &str = "
 pub(super) async fn forms(store: &Store) -> BTreeSet<String> {
     match store {
         Store::Postgres(server) => {
-            let (client, connection) = tokio_postgres::connect(&server.url("postgres"), NoTls).await.expect("connect");
-            tokio::spawn(connection);
-            client.query(POSTGRES, &[]).await.expect("list forms").iter().map(|row| row.get(0)).collect()
+            let sql = Sql::connect(&server.url("postgres")).await;
+            sql.client.query(POSTGRES, &[]).await.expect("list forms").iter().map(|row| row.get(0)).collect()
         }
         Store::Sqlite { directory, .. } => {
             let connection = rusqlite::Connection::open(directory.path().join("oncekey.db")).expect("open database");
