@@ -121,7 +121,11 @@ impl Payments {
         };
         let update = sqlx::query("UPDATE payments SET status = $2, charge = $3 WHERE id = $1 AND status = 'pending'");
         update.bind(id).bind(status).bind(charge).execute(&self.pool).await?;
-        self.find(id).await?.ok_or(sqlx::Error::RowNotFound)
+        let payment = self.find(id).await?.ok_or(sqlx::Error::RowNotFound)?;
+        if status == "paid" && payment.status == Status::Declined {
+            tracing::error!(%id, "the card was charged after the payment was marked as declined; refund the charge");
+        }
+        Ok(payment)
     }
 
     /// Finishes the payments that have been pending for `interval`, because their clients may never retry. It runs

@@ -56,3 +56,16 @@ async fn paused_process_replays_the_response_of_the_one_that_finished() {
     assert_eq!((first.status.as_u16(), first.is_replay(), first.body), (201, true, second.body));
     fixture.assert_paid(1).await;
 }
+
+#[tokio::test]
+async fn charge_of_a_payment_that_an_operator_has_declined_is_logged() {
+    let fixture = Fixture::new().await;
+    let (process, address) = fixture.start(&[]).await;
+    fixture.proxy.hold_responses();
+    tokio::join!(pay(address, "visa"), async {
+        fixture.wait_for_charge().await;
+        sqlx::query("UPDATE payments SET status = 'declined'").execute(&fixture.pool).await.unwrap();
+        fixture.proxy.release();
+    });
+    process.stdout().wait_for("refund the charge").await.unwrap();
+}

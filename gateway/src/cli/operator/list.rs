@@ -5,6 +5,7 @@ use oncekey_store::{Filter, StoreHandle};
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
 use crate::cli::console::{Console, escape, or_dash, table, to_json};
+use crate::cli::operator::show::response_status;
 use crate::error::Error;
 
 /// The text before and after the records in JSON output, which has the admin API's list format.
@@ -53,7 +54,7 @@ fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool)
             record.id.to_string(),
             record.state.to_string(),
             if shows_expiry { or_dash(record.expires_at.as_ref()) } else { record.started_at.clone() },
-            if record.unfinished { "unfinished".to_owned() } else { or_dash(record.response_status) },
+            response_status(record),
             or_dash(record.attempts),
             or_dash(record.replays),
             escape(&record.route),

@@ -56,6 +56,23 @@ async fn show_explains_an_attempt_that_rolled_back() {
 }
 
 #[tokio::test]
+async fn guides_query_finds_the_transaction_of_one_operation() {
+    let (store, sql) = migrated().await;
+    let query = guide_block("operations/customers.md", "\"My order is stuck\"", "sql");
+    let mut open = Vec::new();
+    // Half of the locks have a negative key, so try several.
+    for key in ["a", "b", "c", "d", "e", "f"] {
+        let application = Sql::connect(&store).await;
+        application.execute("BEGIN").await;
+        let claim = format!("SELECT operation_id::text, pg_backend_pid() FROM {}", CLAIM.replace("order-1", key));
+        let claimed = application.client.query_one(&claim, &[]).await.expect("claim");
+        let found = sql.client.query_one(&query.replace("ID", claimed.get(0)), &[]).await.expect("one row");
+        assert_eq!(found.get::<_, i32>(0), claimed.get::<_, i32>(1));
+        open.push(application);
+    }
+}
+
+#[tokio::test]
 async fn guides_command_purges_the_record_of_a_consumer() {
     let (store, sql) = migrated().await;
     let claim = "oncekey.claim('[once] billing', '7', sha256(''))";
@@ -84,6 +101,7 @@ async fn value_of_run_then_is_not_shown_as_an_outcome() {
     let (store, sql) = migrated().await;
     record_value_and_202(&sql).await;
     let shown = succeed(&store, &["records", "show", "--scope", "acc-1", "--key", "pending"]);
+    assert!(shown.contains("response_status  unfinished"), "{shown}");
     assert!(shown.contains("no final response") && !shown.contains("outcome was recorded"), "{shown}");
     for (arguments, mark) in [(&[][..], "unfinished"), (&["--json"], r#""unfinished":true"#)] {
         let listed = succeed(&store, &[&["records", "list"], arguments].concat());
