@@ -53,6 +53,8 @@ async fn show_explains_an_attempt_that_rolled_back() {
     let claimed = sql.client.query_one(&format!("SELECT operation_id::text FROM {CLAIM}"), &[]).await.expect("claim");
     sql.execute("ROLLBACK").await;
     assert_failure(&run(&["records", "show", claimed.get(0), "--store", &store]), 1, &["if it rolls back"]);
+    let by_key = run(&["records", "show", "--scope", "acc-1", "--key", "order-1", "--store", &store]);
+    assert_failure(&by_key, 1, &["if it rolls back", claimed.get(0)]);
 }
 
 #[tokio::test]
