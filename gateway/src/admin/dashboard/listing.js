@@ -50,6 +50,8 @@ export class Listing {
   /** Each load aborts the previous one, whose answer is then dropped. */
   #latestLoad = new AbortController();
   #isRepeated = false;
+  /** Whether the previous read of this query was fast. */
+  #wasFast = false;
   /** The versions that existed when the operator last asked for the list. */
   #askedVersions = new Set();
   /** The store's time of that read, if it left pages unread. */
@@ -73,6 +75,7 @@ export class Listing {
     if (filter !== this.filter) {
       [this.filter, this.items, this.next] = [filter, [], null];
       [this.#askedVersions, this.#askedAt] = [new Set(), null];
+      this.#wasFast = false;
       byId(`${this.#options.id}-age`).replaceChildren();
       this.#render("Searching… In a large store, this can take up to a minute.");
     }
@@ -108,7 +111,10 @@ export class Listing {
     // An invalid filter would fail again. A list of several pages stays still, so that its rows do not move away from
     // the pointer.
     const isRepeatable = page.error ? page.error.status !== 400 : !cursor && !page.next && page.items.length <= PAGE_SIZE;
-    const isSlow = mayScan(filter) && (page.error ?? page).durationMs > SLOW_SCAN_MS;
+    const isFast = (page.error ?? page).durationMs <= SLOW_SCAN_MS;
+    // Repeat a query that was fast until now, because it may only have waited for a lock.
+    const isSlow = mayScan(filter) && !isFast && !this.#wasFast;
+    this.#wasFast = isFast;
     this.#isRepeated = isRepeatable && !isSlow;
     if (page.error) {
       this.#render(page.error.message, "error");

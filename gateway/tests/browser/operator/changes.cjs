@@ -72,8 +72,19 @@ async function bulkChangeOfCountedRecords(page) {
   await order("acc-1", "retried");
   await order("acc-1", "new");
   await apply(page);
-  await waitForText(page, "#change-result", "Purged 2 of 3 records. 2 matching records are left");
+  await waitForText(page, "#change-result", /Purged 2 of 3 records.* 2 matching records are left/);
   assert.deepEqual(await storedKeys(), ["new", "retried"]);
+}
+
+async function bulkChangeAfterColleague(page) {
+  await unknownOrders("acc-1", 2);
+  await open(page, "?state=unknown");
+  await rows(page).nth(1).waitFor();
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await admin("records/resolve", { as: "failed", filter: { scope: "acc-1" } });
+  await apply(page);
+  await waitForText(page, "#change-result.warning", "Purged 0 of 2 records. The others were not changed");
 }
 
 async function bulkChangeOfOutdatedList(page) {
@@ -307,5 +318,5 @@ async function lostResult(page) {
 module.exports = {
   purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, bulkChangeOfOutdatedList,
   bulkChangeOfLaterPages, bulkChangeAfterPoll, bulkChangeAfterChange, bulkChangeAfterLateOutcome, bulkChangeOfTwoSources,
-  bulkChangeLeavesNewRecord, bulkChangeKeepsInput, bulkChangeAfterCrash, doubleClick, lateResult, lostResult,
+  bulkChangeLeavesNewRecord, bulkChangeKeepsInput, bulkChangeAfterCrash, bulkChangeAfterColleague, doubleClick, lateResult, lostResult,
 };

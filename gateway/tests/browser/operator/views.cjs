@@ -67,24 +67,36 @@ async function slowSignIn(page) {
 async function slowSearch(page) {
   await order("acc-1", "order-1", 502);
   let searches = 0;
-  // The search becomes slow once it finds a second record. A real scan would need a million records for that.
+  let isSlow = () => false;
+  // Report the search as slow. A real scan would need a million records for that.
   await page.route("**/api/v1/records?scope=acc-1&*", async (route) => {
     searches++;
     const response = await route.fetch();
-    const durationMs = (await response.json()).records.length > 1 ? 2000 : 1;
+    const durationMs = isSlow() ? 2000 : 1;
     const timing = response.headers()["server-timing"]?.replace(/\d+/, durationMs);
     await route.fulfill({ response, headers: { ...response.headers(), "server-timing": timing ?? "" } });
   });
   await open(page, "?scope=acc-1");
   await rows(page, "order-1").waitFor();
+
+  // One slow read among fast ones has only waited for a lock.
+  const delayed = Promise.withResolvers();
+  isSlow = () => {
+    isSlow = () => false;
+    delayed.resolve();
+    return true;
+  };
+  await delayed.promise;
   await order("acc-1", "order-2");
   await rows(page, "order-2").waitFor();
 
+  isSlow = () => true;
+  await open(page, "?scope=acc-1&key=");
+  await waitForText(page, "#records-age", "does not refresh by itself");
   await order("acc-1", "order-3");
   const earlierSearches = searches;
   await poll(page);
   assert.equal(searches, earlierSearches);
-  await waitForText(page, "#records-age", "does not refresh by itself");
   await screenshot(page, "slow-search", { fullPage: true });
   await page.locator("#records-age").getByRole("button", { name: "Refresh" }).click();
   await rows(page, "order-3").waitFor();

@@ -48,6 +48,7 @@ scenarios! {
     chromium_bulk_change_spares_what_a_reload_after_a_change_added: "bulkChangeAfterChange",
     chromium_bulk_change_needs_one_scope_source: "bulkChangeOfTwoSources",
     chromium_bulk_change_counts_what_it_has_left: "bulkChangeLeavesNewRecord",
+    chromium_bulk_change_warns_if_a_colleague_was_faster: "bulkChangeAfterColleague",
     chromium_bulk_change_keeps_its_input_while_it_lists_pages: "bulkChangeKeepsInput",
     chromium_list_refreshes_after_a_slow_sign_in: "slowSignIn",
     chromium_slow_search_is_repeated_only_on_request: "slowSearch",
