@@ -10,6 +10,7 @@ _StatusList: TypeAlias = tuple[Sequence[int], bool]  # The codes, and whether th
 
 VERSION: str
 SCHEMA_VERSION: int
+SINGLE_VALUED_HEADERS: list[str]
 
 class Host:
     def add_to(self, recipe: str) -> str:

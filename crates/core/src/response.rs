@@ -209,6 +209,24 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
     })
 }
 
+/// Headers that an operator's response may have only once. Given two values, clients choose different ones or reject
+/// the response.
+#[doc(hidden)]
+pub const SINGLE_VALUED_HEADERS: [&str; 12] = [
+    "Access-Control-Allow-Credentials",
+    "Access-Control-Allow-Origin",
+    "Access-Control-Max-Age",
+    "Content-Disposition",
+    "Content-Location",
+    "Content-Range",
+    "Content-Type",
+    "ETag",
+    "Expires",
+    "Last-Modified",
+    "Location",
+    "Retry-After",
+];
+
 /// Removes the upstream's copies of headers that oncekey sets or consumes.
 pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
     retain(headers, |name| !is_reserved(name) && name != key_header);

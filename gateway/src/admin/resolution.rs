@@ -9,7 +9,7 @@ use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::RecordedResponse;
 use oncekey_core::policy::RecordingPolicy;
-use oncekey_core::response::{RecordedBody, strip_reserved};
+use oncekey_core::response::{RecordedBody, SINGLE_VALUED_HEADERS, strip_reserved};
 use serde::de::{IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -22,21 +22,6 @@ const MAX_HEADER_LINES: usize = 10_000;
 const KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
 /// Headers of a copied response that are dropped without an error, because the server sets them for each replay.
 const PER_MESSAGE: [&str; 6] = ["alt-svc", "connection", "content-length", "date", "keep-alive", "transfer-encoding"];
-/// Headers that can have only one value. Given two, clients choose different ones or reject the response.
-const SINGLE_VALUED: [&str; 12] = [
-    "access-control-allow-credentials",
-    "access-control-allow-origin",
-    "access-control-max-age",
-    "content-disposition",
-    "content-location",
-    "content-range",
-    "content-type",
-    "etag",
-    "expires",
-    "last-modified",
-    "location",
-    "retry-after",
-];
 
 #[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -184,7 +169,7 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
         // Some servers refuse to send a value with whitespace around it.
         let parsed = HeaderName::try_from(&name).ok().zip(HeaderValue::from_bytes(value.as_bytes().trim_ascii()).ok());
         let (name, value) = parsed.ok_or_else(|| format!("header {name:?} has an invalid name or value"))?;
-        if headers.contains_key(&name) && SINGLE_VALUED.contains(&name.as_str()) {
+        if headers.contains_key(&name) && SINGLE_VALUED_HEADERS.iter().any(|single| name == *single) {
             return Err(format!("header \"{name}\" is given more than once, but can have only one value; keep one"));
         }
         headers.append(name, value);
