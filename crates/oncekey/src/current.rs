@@ -18,7 +18,7 @@ tokio::task_local! {
 ///
 /// Returns `None` for a request without a key, outside those closures, and in a task that one of them has spawned.
 pub fn current_operation_id() -> Option<Uuid> {
-    OPERATION_ID.try_get().ok().flatten().map(|id| Uuid::from_bytes(*id.as_bytes()))
+    OPERATION_ID.try_with(|id| *id).ok().flatten().map(|id| Uuid::from_bytes(*id.as_bytes()))
 }
 
 /// Runs the future of an application's closure, in which [`current_operation_id`] then returns `id`.
