@@ -21,6 +21,7 @@ pytestmark = pytest.mark.ci
 # What each class prints. Add a field only if it cannot hold a key, a header, a body or a password. `*` stands for all
 # of a class's contents.
 PRINTED = {
+    "Commands": "operation_id store has_role",
     "Configuration": "alias claim_alias settings transactional_settings paths exempt_paths scope_setting",
     "Decision": "outcome commits is_conclusive cause",
     "Found": "result response claim_age lease_left first_token is_unconfirmed mismatch",
