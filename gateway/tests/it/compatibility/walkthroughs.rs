@@ -34,8 +34,10 @@ async fn postgres_setup_leads_to_exactly_once() {
     let mut gateway = Gateway::on_store(&url("oncekey"), &upstream, &settings).await;
     for block in blocks {
         let role = if block.page.ends_with("exactly-once.md") { "oncekey" } else { "postgres" };
+        // A reader fills in an operation's ID, and PostgreSQL would reject the placeholder.
+        let code = block.code.replace("'ID'", "gen_random_uuid()");
         server
-            .execute("shop", &format!("SET ROLE {role}; {}", block.code))
+            .execute("shop", &format!("SET ROLE {role}; {code}"))
             .await
             .unwrap_or_else(|error| panic!("{block:?}: {error}"));
     }
