@@ -14,8 +14,8 @@ use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
 
-/// Requests per second.
-const RATE: f64 = 200.0;
+/// Requests per second. One Django worker must keep up on a slow machine, or the latency would be that of its queue.
+const RATE: f64 = 100.0;
 const CLIENTS: usize = 16;
 
 const UPSTREAM: &str = "Upstream";
