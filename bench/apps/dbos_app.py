@@ -42,7 +42,7 @@ async def open_state(stack: AsyncExitStack) -> dict[str, object]:
             "system_database_url": orders.DATABASE_URL,
             # DBOS's migrations need two connections at once.
             "sys_db_pool_size": max(orders.POOL_SIZE, 2),
-            # Without a limit, the pool keeps starting threads under Valgrind, which aborts at 500.
+            # Limit the thread pool. It would otherwise keep growing under Valgrind, which aborts at 500 threads.
             "max_executor_threads": 16,
             "enable_otlp": False,
         }
