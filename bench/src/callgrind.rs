@@ -23,7 +23,7 @@ pub(crate) fn control(pid: i32, command: &str) -> Result {
 }
 
 /// Starts PostgreSQL under callgrind. Also returns the directory to which each connection writes its profile.
-pub(crate) fn start_postgres() -> Result<(Database, TempDir)> {
+pub(crate) fn start_postgres(settings: &str) -> Result<(Database, TempDir)> {
     let profiles = scratch_dir()?;
     fs::set_permissions(profiles.path(), Permissions::from_mode(0o777))?; // The server may run as another user.
     let mut valgrind = vec!["valgrind".to_owned(), "--trace-children=yes".to_owned()];
@@ -32,7 +32,8 @@ pub(crate) fn start_postgres() -> Result<(Database, TempDir)> {
     // Turn off the pipes for vgdb, which are named after the PID. A killed Python process leaves its pipes behind, and
     // a server process of another user would fail to start if it got the same PID.
     valgrind.push("--vgdb=no".to_owned());
-    let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
+    let settings = format!("autovacuum = off\n{settings}");
+    let database = Database::Postgres(PostgresServer::start_under(Release::V15, &settings, valgrind)?);
     Ok((database, profiles))
 }
 

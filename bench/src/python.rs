@@ -41,7 +41,7 @@ pub(crate) const APPLICATIONS: [Application; 3] = [ASYNCPG, SQLALCHEMY, DJANGO];
 pub(crate) const SQLALCHEMY_ON_DBOS: Application =
     Application { arguments: "uvicorn dbos_app:app --no-access-log --timeout-keep-alive=60 --port=", ..SQLALCHEMY };
 
-/// The realistic application. Its two forms are named after their connections to PostgreSQL.
+/// The realistic application. Its forms are named after their connections to PostgreSQL.
 pub(crate) const SHOP: Application = Application {
     name: "Persistent",
     arguments: "gunicorn shop_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
@@ -51,6 +51,8 @@ pub(crate) const SHOP_WITH_NEW_CONNECTIONS: Application = Application {
     arguments: "gunicorn shop_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket \
         --env=NEW_CONNECTIONS=1 --bind=127.0.0.1:",
 };
+pub(crate) const SHOP_WITH_PRELOADING: Application =
+    Application { name: "New, preloaded", ..SHOP_WITH_NEW_CONNECTIONS };
 
 /// Returns a directory with the package's sources and an extension module built with this program's profile.
 ///

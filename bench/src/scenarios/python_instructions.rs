@@ -11,17 +11,20 @@ use crate::format::integer;
 use crate::load::{Clients, Keys, Load};
 use crate::protection::{DBOS, HANDWRITTEN_AND_ONCEKEY, MIDDLEWARE, Protection};
 use crate::python::{
-    self, ASYNCPG, Application, DJANGO, POOL_SIZE, SHOP, SHOP_WITH_NEW_CONNECTIONS, SQLALCHEMY, SQLALCHEMY_ON_DBOS,
+    self, ASYNCPG, Application, DJANGO, POOL_SIZE, SHOP, SHOP_WITH_NEW_CONNECTIONS, SHOP_WITH_PRELOADING, SQLALCHEMY,
+    SQLALCHEMY_ON_DBOS,
 };
 use crate::report::Report;
 use crate::{Result, workspace};
 
-/// How many requests an application gets.
+/// How an application is measured.
 #[derive(Clone, Copy)]
-struct Requests {
-    /// Enough to fill the pools and to prepare every statement.
+struct Run {
+    /// Enough requests to fill the pools and to prepare every statement.
     warm_up: u64,
     counted: u64,
+    /// Lines for `postgresql.conf`.
+    settings: &'static str,
 }
 
 /// The costs of one request.
@@ -32,7 +35,7 @@ struct Counts {
 }
 
 pub(crate) async fn minimal(quick: bool) -> Result<Report> {
-    let requests = Requests { warm_up: 100, counted: if quick { 20 } else { 300 } };
+    let run = Run { warm_up: 100, counted: if quick { 20 } else { 300 }, settings: "" };
     let package = python::build_package()?;
     let mut text = "Instructions are in thousands, and round trips are those to PostgreSQL.\n\n\
         | Application | Protection | Round trips | Python | PostgreSQL |\n|---|---|---:|---:|---:|\n"
@@ -46,7 +49,7 @@ pub(crate) async fn minimal(quick: bool) -> Result<Report> {
     ];
     for (application, protections) in variants {
         for Protection { name, keys, .. } in protections {
-            let Counts { round_trips, python, postgres } = count(application, keys, &package, requests).await?;
+            let Counts { round_trips, python, postgres } = count(application, keys, &package, run).await?;
             let [python, postgres] = [python / 1e3, postgres / 1e3].map(integer);
             writeln!(text, "| {} | {name} | {round_trips:.0} | {python} | {postgres} |", application.name)?;
         }
@@ -61,11 +64,16 @@ pub(crate) async fn realistic(quick: bool) -> Result<Report> {
         |---|---|---:|---:|---:|\n"
         .to_owned();
     // A new connection has nothing to warm up, and is slow under Valgrind.
-    for (application, warm_up, counted) in [(SHOP, 60, 60), (SHOP_WITH_NEW_CONNECTIONS, 10, 20)] {
-        let requests = Requests { warm_up, counted: if quick { 5 } else { counted } };
+    let variants = [
+        (SHOP, 60, 60, ""),
+        (SHOP_WITH_NEW_CONNECTIONS, 10, 20, ""),
+        (SHOP_WITH_PRELOADING, 10, 20, "shared_preload_libraries = plpgsql"),
+    ];
+    for (application, warm_up, counted, settings) in variants {
+        let run = Run { warm_up, counted: if quick { 5 } else { counted }, settings };
         let mut totals = HashMap::new();
         for Protection { name, keys, compared_with } in HANDWRITTEN_AND_ONCEKEY {
-            let Counts { python, postgres, .. } = count(application, keys, &package, requests).await?;
+            let Counts { python, postgres, .. } = count(application, keys, &package, run).await?;
             let total = python + postgres;
             totals.insert(keys, total);
             let ratio = compared_with.map_or_default(|other| format!("{:.0}%", 100.0 * total / totals[other]));
@@ -76,19 +84,19 @@ pub(crate) async fn realistic(quick: bool) -> Result<Report> {
     Ok(Report::new("python-realistic", text))
 }
 
-async fn count(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<Counts> {
-    let python = count_python(application, keys, package, requests).await?;
+async fn count(application: Application, keys: &str, package: &Path, run: Run) -> Result<Counts> {
+    let python = count_python(application, keys, package, run).await?;
     // The difference between two runs leaves out the cost of starting.
-    let short = count_postgres(application, keys, package, Requests { counted: 0, ..requests }).await?;
-    let long = count_postgres(application, keys, package, requests).await?;
-    let [round_trips, postgres] = [0, 1].map(|index| (long[index] - short[index]) / requests.counted as f64);
+    let short = count_postgres(application, keys, package, Run { counted: 0, ..run }).await?;
+    let long = count_postgres(application, keys, package, run).await?;
+    let [round_trips, postgres] = [0, 1].map(|index| (long[index] - short[index]) / run.counted as f64);
     eprintln!("{}, {keys}: {python:.0} + {postgres:.0} instructions", application.name);
     Ok(Counts { round_trips, python, postgres })
 }
 
 /// Returns the instructions of the worker per request.
-async fn count_python(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<f64> {
-    let Requests { warm_up, counted } = requests;
+async fn count_python(application: Application, keys: &str, package: &Path, run: Run) -> Result<f64> {
+    let Run { warm_up, counted, .. } = run;
     let file = workspace::output_dir("callgrind")?.join(format!("{}-{keys}", application.name));
     let mut command = Command::new("valgrind");
     // Otherwise gunicorn's worker takes no commands.
@@ -108,12 +116,12 @@ async fn count_python(application: Application, keys: &str, package: &Path, requ
     Ok(Profile::read(&file.with_added_extension("1"))?.instructions()? as f64 / counted as f64)
 }
 
-/// Returns the round trips and the instructions of all connections to a server that handles `requests`.
-async fn count_postgres(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<[f64; 2]> {
-    let (database, profiles) = callgrind::start_postgres()?;
+/// Returns the round trips and the instructions of all connections to a server that handles `run`.
+async fn count_postgres(application: Application, keys: &str, package: &Path, run: Run) -> Result<[f64; 2]> {
+    let (database, profiles) = callgrind::start_postgres(run.settings)?;
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
     let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
-    Load::execute(Keys::fresh(), requests.warm_up + requests.counted).send(target.server.address, 1).await?;
+    Load::execute(Keys::fresh(), run.warm_up + run.counted).send(target.server.address, 1).await?;
     let mut counts = [0.0; 2];
     for profile in callgrind::stop_postgres(&target.database, &profiles)? {
         // Each of the server's short answers is one write.
