@@ -1,6 +1,7 @@
 //! Tells the application's closure which operation it runs for.
 
 use oncekey_core::OperationId;
+use tokio::task::futures::TaskLocalFuture;
 use uuid::Uuid;
 
 tokio::task_local! {
@@ -21,7 +22,11 @@ pub fn current_operation_id() -> Option<Uuid> {
     OPERATION_ID.try_with(|id| *id).ok().flatten().map(|id| Uuid::from_bytes(*id.as_bytes()))
 }
 
-/// Runs the future of an application's closure, in which [`current_operation_id`] then returns `id`.
-pub(crate) fn with_operation_id<F: Future>(id: Option<OperationId>, work: F) -> impl Future<Output = F::Output> {
-    OPERATION_ID.scope(id, work)
+/// Calls an application's closure and runs its future. [`current_operation_id`] returns `id` during both, because a
+/// closure that is not `async` does part of its work before it returns the future.
+pub(crate) fn with_operation_id<F: Future>(
+    id: Option<OperationId>,
+    call: impl FnOnce() -> F,
+) -> TaskLocalFuture<Option<OperationId>, F> {
+    OPERATION_ID.scope(id, OPERATION_ID.sync_scope(id, call))
 }

@@ -1,10 +1,12 @@
 //! `current_operation_id`.
 
 use std::convert::Infallible;
+use std::future::ready;
 
 use axum::extract::FromRequest as _;
 use oncekey::axum::Idempotent;
 use oncekey::{Error, current_operation_id};
+use sqlx::PgConnection;
 
 use crate::fixture::{Shop, post};
 
@@ -39,6 +41,30 @@ async fn each_closure_of_a_request_sees_the_id_of_its_response() {
         assert_eq!(response.headers()[name], response.headers()["oncekey-operation-id"]);
     }
     assert_eq!(current_operation_id(), None);
+}
+
+#[tokio::test]
+async fn closure_that_is_not_async_sees_the_id() {
+    let shop = Shop::open().await;
+    let once = shop.once().await;
+    let run =
+        request("run").await.run(&once, 7, |_: &mut PgConnection, _| ready(Ok::<_, Infallible>([("x-id", current())])));
+    let response = run.await;
+    assert_eq!(response.headers()["x-id"], response.headers()["oncekey-operation-id"]);
+
+    let run_then = request("run-then").await.run_then(
+        &once,
+        7,
+        |_: &mut PgConnection, _| ready(Ok::<_, Infallible>(current())),
+        |first| ready(Ok([("x-first", first), ("x-second", current())])),
+    );
+    let response = run_then.await;
+    for name in ["x-first", "x-second"] {
+        assert_eq!(response.headers()[name], response.headers()["oncekey-operation-id"]);
+    }
+
+    let id = once.run("billing", 7, (), |_: &mut PgConnection| ready(Ok::<_, Error>(current()))).await.unwrap();
+    assert_eq!(shop.count(&format!("oncekey.idempotency_keys WHERE id = '{id}'")).await, 1);
 }
 
 #[tokio::test]
