@@ -189,6 +189,7 @@ impl<S: Send + Sync, T: FromRequest<S>> FromRequest<S> for Idempotent<T> {
             body: Bytes::new(),
         };
 
+        let declared_length = body.size_hint().lower();
         // Read the body with a copy of the extensions, where `Bytes` finds the application's `DefaultBodyLimit`.
         let mut unread = axum::extract::Request::new(body);
         unread.extensions_mut().clone_from(&head.extensions);
@@ -199,6 +200,12 @@ impl<S: Send + Sync, T: FromRequest<S>> FromRequest<S> for Idempotent<T> {
             };
             request.reject(&problem).map(Body::from)
         })?;
+        // Reject a body that is shorter than declared. Before 1.13.1, hyper ends a body without an error if an HTTP/2
+        // client resets its stream, so `cents=1200` could arrive as `cents=12`.
+        if (request.body.len() as u64) < declared_length {
+            let problem = Problem::body_incomplete("the body is shorter than its declared length");
+            return Err(request.reject(&problem).map(Body::from));
+        }
         if request.body.is_empty() && request.content_length().is_some_and(|length| length > 0) {
             return Err(request.refuse_taken_body().map(Body::from));
         }

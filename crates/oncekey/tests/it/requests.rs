@@ -1,10 +1,14 @@
 //! Keys, scopes, bodies and replays.
 
+use std::convert::Infallible;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
 use http::{HeaderValue, Method};
+use http_body::{Frame, SizeHint};
 use oncekey::Once;
 use sqlx::PgPool;
 
@@ -39,6 +43,47 @@ async fn bad_keys_bodies_and_scopes_get_problems_without_a_database() {
     }
     let page = handle(&once, "alice", with_header(post("", ""), "sec-fetch-mode", "navigate")).await;
     assert_eq!(page.header("content-type"), Some("text/html; charset=utf-8"));
+}
+
+/// A body that declares its length, and ends without an error after `sent`. hyper before 1.13.1 gives the application
+/// such a body if an HTTP/2 client resets its stream.
+struct Truncated {
+    declared_length: u64,
+    sent: Option<Bytes>,
+}
+
+impl HttpBody for Truncated {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        Poll::Ready(self.sent.take().map(|sent| Ok(Frame::data(sent))))
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::with_exact(self.declared_length)
+    }
+}
+
+#[tokio::test]
+async fn body_that_is_shorter_than_declared_leaves_the_key_to_its_retry() {
+    const SCRIPT: &str = "k\ninsert 1200";
+    let shop = Shop::open().await;
+    let once = shop.once().await;
+    let request = |body| with_header(post("k", body), "content-length", &SCRIPT.len().to_string());
+    for length in [SCRIPT.len() - 2, 0] {
+        let body = Truncated { declared_length: SCRIPT.len() as u64, sent: Some(SCRIPT[..length].into()) };
+        assert_eq!(handle(&once, "alice", request(Body::new(body))).await.summary(), "400 request-invalid");
+    }
+    assert_eq!(handle(&once, "alice", request(SCRIPT.into())).await.summary(), "201");
+    assert_eq!(shop.entries("k").await, 1);
+}
+
+#[tokio::test]
+async fn middleware_may_replace_the_body_with_a_shorter_one() {
+    let once = Shop::open().await.once().await;
+    let request = with_header(post("k", "k\ninsert a"), "content-length", "100");
+    assert_eq!(handle(&once, "alice", request).await.summary(), "201");
 }
 
 #[tokio::test]
