@@ -34,7 +34,8 @@ const GRACE_PERIOD: Duration = Duration::from_mins(1);
 /// The handler keeps the request's tracing span, and its panic reaches the outer layers as it does without this
 /// middleware. A request with a safe method, such as GET, gets no task.
 ///
-/// Layers that you add to the router earlier run inside the task, and those that you add later run outside it:
+/// Layers that you add to the router earlier run inside the task, and those that you add later run outside it. A
+/// `ServiceBuilder` or a tuple reverses that order.
 ///
 /// - **Task-locals** do not reach the task, so add a layer that sets one before this middleware.
 /// - **A timeout layer** that you add before this middleware still cancels the handler. One that you add after it only

@@ -392,7 +392,8 @@ mod library {
     use axum::{Json, Router, http::StatusCode, middleware::from_fn, response::Response, routing::post};
     use oncekey::Once;
     use oncekey::axum::{Idempotent, finish_after_disconnect};
-    use sqlx::PgPool;
+    use sqlx::{PgPool, postgres::PgPoolOptions};
+    use std::time::Duration;
 
     #[derive(Clone)]
     struct User {
@@ -411,6 +412,10 @@ mod library {
         }).await
     }
 
+    async fn connect(url: &str) -> sqlx::Result<PgPool> {
+        PgPoolOptions::new().acquire_timeout(Duration::from_secs(5)).connect(url).await
+    }
+
     fn app(pool: PgPool) -> Router {
         Router::new()
             .route("/orders", post(create_order))
@@ -421,7 +426,12 @@ mod library {
     async fn test_pool() -> PgPool {
         let shop = crate::fixture::Shop::without_schema().await;
         shop.execute("CREATE TABLE orders (id bigserial, item text)").await;
-        PgPool::connect(&shop.url()).await.unwrap()
+        connect(&shop.url()).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn pool_gives_up_after_a_few_seconds() {
+        assert!(test_pool().await.options().get_acquire_timeout() <= Duration::from_secs(5));
     }
 
     #[tokio::test]

@@ -8,7 +8,7 @@ use axum::{Json, Router, middleware::from_fn, response::Response, routing::post}
 use oncekey::Once;
 use oncekey::axum::{Idempotent, finish_after_disconnect};
 use serde::{Deserialize, Serialize};
-use sqlx::PgPool;
+use sqlx::{PgPool, postgres::PgPoolOptions};
 
 #[derive(Clone)]
 struct App {
@@ -30,7 +30,9 @@ struct Order {
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     tracing_subscriber::fmt::init();
-    let pool = PgPool::connect(&std::env::var("DATABASE_URL")?).await?;
+    // Limit the wait for a connection, or a burst of orders would hold up every other request for 30 seconds.
+    let pool = PgPoolOptions::new().acquire_timeout(Duration::from_secs(5));
+    let pool = pool.connect(&std::env::var("DATABASE_URL")?).await?;
     sqlx::raw_sql("CREATE TABLE IF NOT EXISTS orders (id SERIAL, item TEXT NOT NULL)").execute(&pool).await?;
 
     // 1. Give oncekey your pool, and let it create its tables.

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{TempDir, docs, free_address, wait_until};
+use oncekey_testkit::{Client, Process, TempDir, TestRequest, docs, free_address, wait_until};
+use tokio::task::JoinSet;
 
 const END: &str = "-- end of the command --";
 
@@ -75,6 +76,26 @@ async fn tutorial_works_as_printed() {
     for ((command, expected), output) in steps.iter().zip(outputs) {
         assert!(is_as_printed(output, expected), "{command}\n{output}");
     }
+}
+
+/// The ten connections would need 18 seconds for these orders, and every lookup would have to wait behind them.
+#[tokio::test]
+#[ignore = "slow"]
+async fn burst_of_orders_does_not_stay_queued_for_the_pool() {
+    let (url, address) = (POSTGRES_15.url(&POSTGRES_15.database().await.unwrap()), free_address().unwrap());
+    let mut command = Command::new(env!("CARGO_BIN_EXE_shop"));
+    let mut shop = Process::start(command.env("DATABASE_URL", url).env("ADDRESS", address.to_string())).unwrap();
+    shop.wait_until_ready(address, "/orders").await.unwrap();
+    let orders = (0..60).map(|key| async move {
+        let order = TestRequest::post("/orders").header("x-account", "alice").key(&key.to_string());
+        Client::new(address).call(&order.json(r#"{"item":"tea"}"#)).await.unwrap()
+    });
+    let responses = orders.collect::<JoinSet<_>>().join_all().await;
+    let placed = responses.iter().filter(|response| response.status == 201).count();
+    let rejected = responses.iter().filter(|response| response.problem() == Some("store-unavailable")).count();
+    assert!(rejected > 0 && placed + rejected == 60, "{responses:?}");
+    let lookup = Client::new(address).call(&TestRequest::get("/orders")).await.unwrap();
+    assert_eq!(lookup.json().as_array().map(Vec::len), Some(placed));
 }
 
 /// Ends the shell's `sleep` once the handler has inserted its row.
