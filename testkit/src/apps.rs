@@ -41,6 +41,8 @@ impl PythonUpstream {
         let mut command = Command::new(python()?);
         command.args(["-m", "uvicorn", "fastapi_app:app", "--app-dir", APPS_DIR, "--host", "127.0.0.1", "--port", "0"]);
         command.args(["--timeout-keep-alive", "5"]).env("PYTHONDONTWRITEBYTECODE", "1");
+        // Hide uvicorn's name. The gateway would otherwise reuse no connection, and never meet the keep-alive timeout.
+        command.arg("--no-server-header");
         let process = Process::start(&mut command)?;
         let line = process.stderr().wait_for("running on http://127.0.0.1:").await?;
         AppUpstream::new(process, &line)

@@ -22,7 +22,7 @@ use super::PROGRAMS;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Framework {
     FastApi,
-    /// Like `FastApi`, with the route `/broken`, which raises an exception.
+    /// Like `FastApi`, with the routes `/raises/STATUS` and `/background`, which raise an exception.
     FailingFastApi,
     Django,
     Express,

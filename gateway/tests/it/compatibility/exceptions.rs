@@ -11,14 +11,15 @@ async fn order_after_an_exception_under_uvicorn_is_placed() {
     let (application, address) = (Application::new(Framework::FailingFastApi), free_address().expect("allocate port"));
     let uvicorn = application.start_replica(address).await;
     let gateway = Gateway::start(&format!("http://{address}"), "").await;
-    for round in 0..3 {
-        let with_key = TestRequest::post("/broken").header("x-account-id", "acc-2");
+    let failures = [("/raises/500", 500), ("/raises/503", 503), ("/background", 200)];
+    for (round, (path, status)) in failures.into_iter().enumerate() {
+        let with_key = TestRequest::post(path).header("x-account-id", "acc-2");
         let with_key = with_key.header("idempotency-key", &format!("broken-{round}"));
-        for (number, broken) in [TestRequest::get("/broken"), with_key].iter().enumerate() {
-            assert_eq!(gateway.send(broken).await.status, 500);
+        for (number, broken) in [TestRequest::get(path), with_key].iter().enumerate() {
+            assert_eq!(gateway.send(broken).await.status, status, "{path}");
             let key = format!("order-{round}-{number}");
             let response = gateway.send(&order(&key)).await;
-            assert_eq!((response.status.as_u16(), application.executions(&key)), (200, 1), "{response:?}");
+            assert_eq!((response.status.as_u16(), application.executions(&key)), (200, 1), "{path}: {response:?}");
         }
     }
     stop(uvicorn).await;

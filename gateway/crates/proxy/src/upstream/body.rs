@@ -10,7 +10,8 @@ use hyper::body::Incoming;
 
 use super::error::UpstreamError;
 use super::http2;
-use super::pool::{Pool, Sender};
+use super::pool::Sender;
+use super::reuse::{IdleConnections, Reuse};
 use super::stream_cutoff::StreamCutoff;
 
 /// A streaming response body. Truncation is reported as an error, and trailers are the last frame.
@@ -23,7 +24,7 @@ pub struct UpstreamBody {
 }
 
 enum Inner {
-    Http1 { incoming: Incoming, pooled: Option<PooledConnection> },
+    Http1 { incoming: Incoming, pooled: Option<(PooledConnection, Reuse)> },
     Http2(http2::RecvBody),
     CutOff,
 }
@@ -31,20 +32,20 @@ enum Inner {
 /// A connection that returns to the pool after the body is read.
 pub(super) struct PooledConnection {
     pub(super) sender: Sender,
-    pub(super) pool: Arc<Pool>,
+    pub(super) idle: Arc<IdleConnections>,
 }
 
 impl PooledConnection {
-    fn release(pooled: &mut Option<Self>) {
-        if let Some(Self { sender, pool }) = pooled.take() {
-            pool.put(sender);
+    fn release(pooled: &mut Option<(Self, Reuse)>) {
+        if let Some((Self { sender, idle }, reuse)) = pooled.take() {
+            idle.put(sender, reuse);
         }
     }
 }
 
 impl UpstreamBody {
     /// Wraps an HTTP/1 body. `pooled` is `None` if the connection must not be reused.
-    pub(super) fn http1(incoming: Incoming, mut pooled: Option<PooledConnection>) -> Self {
+    pub(super) fn http1(incoming: Incoming, mut pooled: Option<(PooledConnection, Reuse)>) -> Self {
         if incoming.is_end_stream() {
             PooledConnection::release(&mut pooled);
         }

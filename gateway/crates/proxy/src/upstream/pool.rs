@@ -1,6 +1,6 @@
-//! The pool of idle HTTP/1.1 connections (protocol rule E12).
+//! A pool of idle HTTP/1.1 connections (protocol rule E12).
 //!
-//! `connect` opens connections, and `body` returns them once the response is fully read.
+//! `connect` opens connections, and `body` returns them once the response is fully read. `reuse` chooses their pool.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Weak};

@@ -20,6 +20,7 @@ const CLOSE_CHECK_BYTES: usize = 256;
 pub(super) struct SocketControl {
     checks_for_close: AtomicBool,
     resets_on_close: AtomicBool,
+    resets_after_close: AtomicBool,
 }
 
 impl SocketControl {
@@ -39,6 +40,14 @@ impl SocketControl {
     /// ports, and no request could reach this upstream.
     pub(super) fn reset_on_close(&self) {
         self.resets_on_close.store(true, Ordering::Relaxed);
+    }
+
+    /// Like [`Self::reset_on_close`], but an ordinary close precedes the reset.
+    ///
+    /// Before 0.59, uvicorn keeps the memory of a connection that ends with only a reset until its keep-alive timeout.
+    /// The price is that the port still enters `TIME_WAIT` if the peer closes its side before the reset is sent.
+    pub(super) fn reset_after_close(&self) {
+        self.resets_after_close.store(true, Ordering::Relaxed);
     }
 }
 
@@ -127,6 +136,9 @@ impl<S: AsyncWrite + AsFd + Unpin> AsyncWrite for Socket<S> {
             // Send only the reset, when the socket is dropped. If the peer answered a FIN before that, the port would
             // still enter `TIME_WAIT`.
             return Poll::Ready(Ok(set_socket_linger(&self.stream, Some(Duration::ZERO))?));
+        }
+        if self.control.resets_after_close.load(Ordering::Relaxed) {
+            set_socket_linger(&self.stream, Some(Duration::ZERO))?;
         }
         Pin::new(&mut self.stream).poll_shutdown(cx)
     }

@@ -17,6 +17,7 @@ mod replicas;
 mod requests;
 mod responses;
 mod tls;
+mod uvicorn;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -22,7 +22,8 @@ use super::connect::{Address, Connector, NewConnection};
 use super::error::SendError;
 use super::http2;
 use super::options::{Endpoint, HostHeader, HttpVersion, UpstreamOptions};
-use super::pool::{Pool, Sender};
+use super::pool::Sender;
+use super::reuse::IdleConnections;
 
 /// After a failed connection attempt, an address is avoided for the attempt's duration multiplied
 /// by this factor. A restarted replica then returns quickly, while an unresponsive host delays few
@@ -54,11 +55,10 @@ impl RawResponse {
 
 /// The connection pools and reachability of one upstream address.
 pub(super) struct Transport {
-    connector: Connector,
+    connector: Arc<Connector>,
     /// The `Host` header for requests that do not keep the client's.
     pub(super) host: HeaderValue,
-    /// Idle HTTP/1.1 connections.
-    pub(super) http1_pool: Arc<Pool>,
+    pub(super) http1_idle: Arc<IdleConnections>,
     /// HTTP/2 connections for keyed requests.
     pub(super) http2_keyed_pool: Arc<http2::Pool>,
     /// HTTP/2 connections for all other requests. They are separate so that slow clients cannot
@@ -80,10 +80,11 @@ impl Transport {
             (HostHeader::Fixed(authority), _) | (_, Endpoint::Tcp { authority, .. }) => authority.as_str(),
             (_, Endpoint::Unix(_)) => endpoint.host(),
         };
+        let connector = Arc::new(Connector::new(endpoint, address, options, Arc::clone(&clock)));
         Self {
-            connector: Connector::new(endpoint, address, options, Arc::clone(&clock)),
             host: HeaderValue::from_str(host).expect("an authority is visible ASCII"),
-            http1_pool: Arc::new(Pool::new(options.idle_timeout, options.max_idle, Arc::clone(&clock))),
+            http1_idle: Arc::new(IdleConnections::new(Arc::clone(&connector), options, &clock)),
+            connector,
             http2_keyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             http2_unkeyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             negotiated_http1: AtomicBool::new(false),
@@ -117,23 +118,36 @@ impl Transport {
         }
     }
 
-    /// Takes an idle HTTP/1.1 connection if that version is allowed.
-    pub(super) fn take_idle(&self, allowed_versions: HttpVersion) -> Option<ReadyConnection> {
-        let is_allowed = match allowed_versions {
+    /// Returns whether a request may use one of the idle HTTP/1.1 connections.
+    fn allows_idle(&self, allowed_versions: HttpVersion) -> bool {
+        match allowed_versions {
             // The pool may hold connections that were opened without offering HTTP/2, which gRPC needs.
             HttpVersion::Auto => self.negotiated_http1.load(Ordering::Relaxed) || !self.is_tls,
             version => version == HttpVersion::Http1,
-        };
-        if is_allowed { self.http1_pool.take().map(ReadyConnection::Http1) } else { None }
+        }
     }
 
-    /// Reserves an HTTP/2 stream or opens a connection.
+    /// Takes an idle HTTP/1.1 connection if that version is allowed.
+    pub(super) fn take_idle(&self, allowed_versions: HttpVersion, is_keyed: bool) -> Option<ReadyConnection> {
+        if self.allows_idle(allowed_versions) {
+            self.http1_idle.take(is_keyed).map(ReadyConnection::Http1)
+        } else {
+            None
+        }
+    }
+
+    /// Waits for a spare connection, reserves an HTTP/2 stream or opens a connection.
     pub(super) async fn acquire(
         &self,
         allowed_versions: HttpVersion,
         attempt: Option<&Attempt>,
         deadline: Instant,
     ) -> Result<ReadyConnection, NotExecuted> {
+        if self.allows_idle(allowed_versions)
+            && let Some(spare) = self.http1_idle.wait_for_spare(deadline).await
+        {
+            return Ok(ReadyConnection::Http1(spare));
+        }
         let pool = if attempt.is_some() { &self.http2_keyed_pool } else { &self.http2_unkeyed_pool };
         loop {
             if allowed_versions == HttpVersion::Http1 {
@@ -182,10 +196,10 @@ impl Transport {
         }
     }
 
-    /// Returns an unused connection to its pool.
+    /// Returns a connection that a keyed request has taken, but not used.
     pub(super) fn release(&self, connection: ReadyConnection) {
         if let ReadyConnection::Http1(sender) = connection {
-            self.http1_pool.put(sender);
+            self.http1_idle.any.put(sender);
         }
     }
 
@@ -235,7 +249,7 @@ impl Transport {
         match connection {
             ReadyConnection::Http1(mut sender) => match sender.requests.try_send_request(*request).await {
                 Ok(response) => {
-                    Ok(RawResponse::Http1(response, PooledConnection { sender, pool: Arc::clone(&self.http1_pool) }))
+                    Ok(RawResponse::Http1(response, PooledConnection { sender, idle: Arc::clone(&self.http1_idle) }))
                 }
                 Err(mut error) => Err(match error.take_message() {
                     Some(unsent) => SendError::closed_before(unsent),

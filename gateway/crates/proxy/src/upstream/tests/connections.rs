@@ -160,7 +160,7 @@ async fn closed_idle_connection_is_not_reused() {
     // `open_connection` fails unless each request arrives on a new connection.
     for _ in 0..50 {
         drop(open_connection(&fixture, &listener).await);
-        wait_for(|| fixture.transport().http1_pool.all_closed()).await;
+        wait_for(|| fixture.transport().http1_idle.any.all_closed()).await;
     }
 }
 
@@ -289,7 +289,7 @@ async fn open_connection(fixture: &Fixture, listener: &Listener) -> Peer {
 async fn closed_connection() -> ReadyConnection {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Auto);
     let peer = open_connection(&fixture, &listener).await;
-    let sender = fixture.transport().http1_pool.take().unwrap();
+    let sender = fixture.transport().http1_idle.any.take().unwrap();
     drop(peer);
     wait_for(|| sender.is_closed()).await;
     ReadyConnection::Http1(sender)

@@ -154,7 +154,7 @@ async fn connection_is_not_reused_after_close_notify() {
     let fixture = tls_fixture.client(proxy.address().port(), HttpVersion::Auto);
     for number in 1..=20 {
         read_body(fixture.send_keyed().await.expect("request should succeed")).await.unwrap();
-        wait_for(|| fixture.transport().http1_pool.all_closed()).await;
+        wait_for(|| fixture.transport().http1_idle.any.all_closed()).await;
         assert_eq!(opened.load(Ordering::Relaxed), number);
     }
 }
