@@ -243,7 +243,11 @@ impl<S> Idempotency<S> {
             return Box::pin(shadow::handle(route, inner, head, body));
         }
         // A key in the body is read later, once the body has arrived.
-        let key = if has_body_key(&route) { None } else { read_head_key(&head, &route).transpose() };
+        let key = if has_body_key(&route) {
+            None
+        } else {
+            route.tolerate_unreadable(read_head_key(&head, &route)).transpose()
+        };
         if key.is_none() && !has_body_key(&route) {
             route.metrics().record_request(OutcomeLabel::NoKey, &span);
             return pass_through(inner, Request::from_parts(head, body));

@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
-use oncekey_core::Namespace;
 use oncekey_core::fingerprint::decode_buffer_size;
+use oncekey_core::{Namespace, Problem};
 use tower::Service;
 
 use crate::body::budget::MemoryBudget;
@@ -92,6 +92,17 @@ impl Deref for MatchedRoute {
 impl MatchedRoute {
     pub(crate) fn metrics(&self) -> &RouteMetrics {
         &self.layer.metrics[self.index]
+    }
+
+    /// Replaces an unreadable key with no key, if the route forwards such requests.
+    pub(crate) fn tolerate_unreadable<K>(&self, key: Result<Option<K>, Problem>) -> Result<Option<K>, Problem> {
+        match key {
+            Err(problem) if self.treats_as_no_key(&problem) => {
+                self.metrics().log_unreadable_key(&problem);
+                Ok(None)
+            }
+            key => key,
+        }
     }
 
     /// Applies `parse` to a request. A large body is parsed on the blocking thread pool,

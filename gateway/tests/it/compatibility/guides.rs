@@ -71,9 +71,8 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         assert_eq!(application.executions(&handler), 3, "{sender}");
         let without_id = TestRequest::post(format!("/webhooks/{sender}")).json("{}");
         let refused = gateway.send(&without_id).await;
-        // GitHub's key has two parts, and the body alone is an incomplete key. The others reach the application.
-        let problem = (sender == "github").then_some("key-invalid");
-        assert_eq!((refused.status.as_u16(), refused.problem()), (400, problem), "{sender}");
+        // The application rejects it. It gets there even from GitHub, whose key is incomplete with the body alone.
+        assert_eq!((refused.status.as_u16(), refused.problem()), (400, None), "{sender}");
     }
 }
 

@@ -91,8 +91,11 @@ struct RequestCopy {
 impl RequestCopy {
     /// Reads what the head says about the operation.
     async fn start(route: &MatchedRoute, request: &mut request::Parts, size: SizeHint) -> Result<Self, Skipped> {
-        let key =
-            if has_body_key(route) { None } else { Some(read_head_key(request, route)?.ok_or(Skipped::NoKey)?.0) };
+        let key = if has_body_key(route) {
+            None
+        } else {
+            Some(route.tolerate_unreadable(read_head_key(request, route))?.ok_or(Skipped::NoKey)?.0)
+        };
         let authorized = match &route.layer.auth {
             Some(auth) => timeout(AUTH_TIMEOUT, auth.authorize(request, route)).await.map_err(|_| Skipped::Missed)?,
             None => Ok(()),
@@ -158,7 +161,7 @@ impl RequestCopy {
             |request: &BufferedRequest, route: &Route| read_body_key(&request.head, &request.decode(route)?, route);
         let key = match key {
             Some(key) => key,
-            None => route.parse(&request, read_key).await?.ok_or(Skipped::NoKey)?.0,
+            None => route.tolerate_unreadable(route.parse(&request, read_key).await)?.ok_or(Skipped::NoKey)?.0,
         };
         let identity = Identity::new(route.layer.namespace.clone(), scope?, key);
         let (id, host) = (identity.id(), route.host_of(&request.head));

@@ -124,6 +124,7 @@ pub(crate) struct RouteMetrics {
     series: OnceLock<Series>,
     has_logged_missing_scope: AtomicBool,
     has_logged_invalid_key: AtomicBool,
+    has_logged_large_body: AtomicBool,
 }
 
 struct Series {
@@ -188,13 +189,16 @@ impl RouteMetrics {
         increment(&self.series().shadow, outcome);
     }
 
-    /// Counts a problem, and logs the route's first `scope-missing` and first `key-invalid`. Their sender may be unable
-    /// to change its requests, as a webhook's is, and would otherwise be rejected forever without anyone noticing.
+    /// Counts a problem, and logs the route's first `scope-missing`, `key-invalid` and `body-too-large`. Their sender may
+    /// be unable to change its requests, as a webhook's is, and would otherwise be rejected forever without anyone
+    /// noticing.
     pub(crate) fn record_problem(&self, Problem { code, detail, .. }: &Problem) {
+        const OWN_ROUTE: &str = "give its path a route of its own";
         increment(&self.series().problems, *code);
-        let has_logged = match code {
-            Code::ScopeMissing => &self.has_logged_missing_scope,
-            Code::KeyInvalid => &self.has_logged_invalid_key,
+        let (has_logged, cause, fix) = match code {
+            Code::ScopeMissing => (&self.has_logged_missing_scope, "scope", OWN_ROUTE),
+            Code::KeyInvalid => (&self.has_logged_invalid_key, "key", OWN_ROUTE),
+            Code::BodyTooLarge => (&self.has_logged_large_body, "size", "raise the route's `max_request_size`"),
             _ => return,
         };
         if !has_logged.swap(true, Ordering::Relaxed) {
@@ -202,9 +206,22 @@ impl RouteMetrics {
                 code = code.as_str(),
                 route = self.route,
                 detail,
-                "rejected a request because of its key or scope; if the sender cannot change that, as with a webhook or \
-                 a login, give its path a route of its own; further such rejections on this route are only counted, in \
-                 oncekey_problems_total"
+                "rejected a request because of its {cause}; if the sender cannot change that, as with a webhook or a \
+                 login, {fix}; further such rejections on this route are only counted, in oncekey_problems_total"
+            );
+        }
+    }
+
+    /// Logs the route's first webhook that is forwarded although its key cannot be read. A wrong `key_from` would
+    /// otherwise leave every delivery unprotected without anyone noticing.
+    pub(crate) fn log_unreadable_key(&self, Problem { detail, .. }: &Problem) {
+        if !self.has_logged_invalid_key.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                route = self.route,
+                detail,
+                "forwarded a webhook whose key cannot be read, so its redeliveries run the handler again; check the \
+                 route's `key_from`; further such deliveries on this route are only counted, as `no_key` in \
+                 oncekey_requests_total"
             );
         }
     }

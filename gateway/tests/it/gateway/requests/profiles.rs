@@ -5,10 +5,33 @@
 
 use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse};
 
-use crate::gateway::harness::{Gateway, assert_problem, keyed, order};
+use crate::gateway::harness::{Gateway, assert_problem, keyed, order, setup};
 
 fn problem_type(response: &TestResponse) -> String {
     response.json()["type"].as_str().expect("problem type").to_owned()
+}
+
+#[tokio::test]
+async fn first_unreadable_and_first_large_webhook_of_each_route_are_logged() {
+    let route = |path, source| format!("[[route]]\npath = '{path}'\nprofile = 'webhook'\nkey_from = ['{source}']\n");
+    let (upstream, mut gateway) = setup(&(route("/form", "form:token") + &route("/header", "header:X-Id"))).await;
+    for path in ["/form", "/header", "/form", "/header"] {
+        let delivery = || TestRequest::post(path).header("content-type", "application/x-www-form-urlencoded");
+        let unreadable = delivery().header("x-id", "secret id").body("token=secret&token=secret");
+        assert_eq!(gateway.send(&unreadable).await.status, 201);
+        let large = delivery().header("x-id", "1").body(format!("token=1&text={}", "a".repeat(2_000_000)));
+        assert_problem(&gateway.send(&large).await, 413, "body-too-large");
+    }
+    assert_eq!(upstream.total(), 4);
+    gateway.terminate().await;
+    let log = gateway.process.stderr().wait_for_eof().await;
+    for route in ["\"route\":\"/form\"", "\"route\":\"/header\""] {
+        for fix in ["`key_from`", "`max_request_size`"] {
+            let lines = log.iter().filter(|line| line.contains("WARN") && line.contains(route) && line.contains(fix));
+            assert_eq!(lines.count(), 1, "{route} {fix}: {log:?}");
+        }
+    }
+    assert!(!log.concat().contains("secret"), "{log:?}");
 }
 
 #[tokio::test]

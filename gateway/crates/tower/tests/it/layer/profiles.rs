@@ -11,7 +11,7 @@ use metrics_util::debugging::DebugValue;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_core::{Recipe, ScopeSource};
-use oncekey_tower::internal::Routes;
+use oncekey_tower::internal::{Inspection, Routes};
 use oncekey_tower::{ResponseOptions, Route, RouteError, ScopeExtractor};
 
 use crate::layer::bodies::{TestBody, full};
@@ -140,6 +140,40 @@ async fn rejected_forgery_blocks_the_event_only_without_the_profile() {
         for _ in 0..2 {
             assert_eq!(harness.send(delivery("/hooks/a", r#"{"id":"evt_1","paid":true}"#)).await.status(), status);
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_with_an_unreadable_key_is_forwarded_unless_the_key_is_required() {
+    const FORM: (&str, &str) = ("Content-Type", "application/x-www-form-urlencoded");
+    const MULTIPART: (&str, &str) = ("Content-Type", "multipart/form-data; boundary=b");
+    const JSON: (&str, &str) = ("Content-Type", "application/json");
+    const BARE_QUOTE: &str = "--b\r\nContent-Disposition: form-data; name=\"token\"\r\n\r\n1\r\n\
+        --b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"12\" vinyl.jpg\"\r\n\r\nx\r\n--b--\r\n";
+    let cases: [(&[&str], _, _); 8] = [
+        (&["form:token"], FORM, "token=1&token=1"),
+        (&["form:token"], MULTIPART, BARE_QUOTE),
+        (&["json:/id"], JSON, r#"{"id":1.5}"#),
+        (&["json:/id"], JSON, "{"),
+        (&["json:/id", "json:/type"], JSON, r#"{"id":1}"#),
+        (&["query:id"], JSON, ""),
+        (&["header:X-Id"], ("X-Id", "a b"), ""),
+        (&["header:X-Id", "body"], ("X-Id", "a b"), "event"),
+    ];
+    for (sources, (name, value), body) in cases {
+        let route = webhook().key_from(sources.iter().map(|source| source.parse().unwrap()));
+        let request = || Request::post("/hooks/a?id=1&id=2").header(name, value).body(full(body)).unwrap();
+        let harness = Setup::with_route(route.clone()).start(Upstream::respond_with(|| respond(200))).await;
+        for _ in 0..2 {
+            assert_eq!(harness.send(request()).await.status(), 200, "{sources:?} {body}");
+        }
+        assert_eq!(harness.runs(), 2);
+        let routes = Routes::new(vec![route.clone()]).unwrap();
+        let inspection = routes.inspect(&request().into_parts().0, body.as_bytes(), &<_>::default());
+        assert_matches!(inspection, Inspection::NoKey(_));
+
+        let harness = Setup::with_route(route.require_key()).start(Upstream::counting()).await;
+        assert_eq!(problem(&harness.send(request()).await), Some("key-invalid"), "{sources:?} {body}");
     }
 }
 
