@@ -78,7 +78,7 @@ def problem(
     is_recoverable: bool,
     retry_after: int,
     profile: str,
-    in_progress_status: int,
+    in_progress_status: int | None,
     as_page: bool,
 ) -> tuple[int, list[tuple[bytes, bytes]], bytes]:
     """Returns a problem's status, header lines and body. `retry_after` is in seconds."""

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use http::{HeaderName, StatusCode};
+use http::HeaderName;
 use oncekey_core::policy::{RecordingPolicy, inherited_message_ttl};
+use oncekey_core::problem::ProblemFormat;
 use oncekey_core::sql::Schema;
 use oncekey_core::{KeySource, Namespace, Recipe};
 
@@ -37,7 +38,7 @@ pub(crate) struct Settings {
     pub(crate) ttl: Option<Duration>,
     pub(crate) message_ttl: Option<Duration>,
     pub(crate) duplicate_wait: Duration,
-    pub(crate) in_progress_status: StatusCode,
+    pub(crate) problem_format: ProblemFormat,
     pub(crate) idle_timeout: Duration,
     pub(crate) sweep_interval: Duration,
 }
@@ -69,7 +70,7 @@ impl Default for Settings {
             ttl: None,
             message_ttl: None,
             duplicate_wait: Duration::from_secs(10),
-            in_progress_status: StatusCode::CONFLICT,
+            problem_format: ProblemFormat::default(),
             idle_timeout: Duration::from_mins(10),
             sweep_interval: Duration::from_secs(30),
         }

@@ -38,12 +38,13 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
     let api = listen("orders API", arguments.api, 3000).await?;
     let admin = listen("dashboard", arguments.admin, 9464).await?;
     let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
-    // A short wait lets a duplicate of a slow order show the in-progress response.
+    // A short wait lets a duplicate of a slow order show the in-progress response, as a 202.
     let wait = ("ONCEKEY_DUPLICATE_WAIT", "1s");
+    let accepted = ("ONCEKEY_IN_PROGRESS_STATUS", "202");
     let token = random_token()?;
     // The demo's orders do not outlive it, so it can run on any file system.
     let any_store = ("ONCEKEY_MIN_GUARANTEE", "best_effort");
-    let environment = Environment::from([wait, any_store, ("ONCEKEY_ADMIN_TOKEN", token.as_str())]);
+    let environment = Environment::from([wait, accepted, any_store, ("ONCEKEY_ADMIN_TOKEN", token.as_str())]);
     let sources = Sources { file: None, flags: addresses.flags(), environment, purpose: Purpose::Serve };
     let settings = [if arguments.traffic { traffic::CONFIG } else { DEFAULT_ROUTE }, PAYMENT_ROUTE].concat();
     let config = load_str("built-in configuration", &settings, &sources)?;

@@ -39,7 +39,7 @@ def test_killed_worker_leaves_an_at_most_once_key_unknown_and_a_transactional_on
         retry = server.post("/transactional", *requests["/transactional"])
         assert (retry.status_code, is_replay(retry)) == (201, False)
 
-        assert problem(server.post("/at-most-once", *requests["/at-most-once"])) == (409, "in-progress")
+        assert problem(server.post("/at-most-once", *requests["/at-most-once"])) == (503, "in-progress")
         database.pass_time("held", "5 minutes")
         wait_until("the gauge", lambda: server.metric("oncekey_records", state="unknown") == 1)
         assert problem(server.post("/at-most-once", *requests["/at-most-once"])) == (504, "outcome-unknown")

@@ -242,7 +242,7 @@ def test_conflicts_are_logged_without_their_keys(
             with database.gate() as wait_for_handler:
                 first = in_background(server.post, path, key, "wait")
                 wait_for_handler()
-                assert problem(server.post(path, key, "wait")) == (409, "in-progress")
+                assert problem(server.post(path, key, "wait")) == (503, "in-progress")
             operation = f"operation {first.result().headers['oncekey-operation-id']} on {path}"
             assert problem(server.post(path, key, "insert other")) == (409, "key-reused")
             lines = [line for line in server.log().splitlines() if operation in line]

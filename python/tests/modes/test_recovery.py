@@ -4,15 +4,17 @@ With `ONCEKEYTEST_TIER=full`, every lease, timeout and pause takes its real time
 pauses, the records of dead workers age instead, and the two timeouts come early.
 """
 
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pytest
 import requests
+from urllib3 import Retry
 
 from tests.support.clients import Clock, documented_client
-from tests.support.docs import DOCS
-from tests.support.harness import IS_FULL, Database, Server, is_replay, unique
+from tests.support.docs import DOCS, samples
+from tests.support.harness import IS_FULL, Database, Server, in_background, is_replay, unique, wait_until
 
 pytestmark = pytest.mark.ci
 
@@ -151,3 +153,47 @@ def test_control_without_oncekey_breaks_every_promise(framework: str) -> None:
         result = place_order(server, "kill_after_commit")
     assert result == Result("`201`", 2)  # Without an operation ID, the client does not trust the success.
     assert not any(keeps_promise(mode, result) for mode in COLUMNS)
+
+
+def post_with_urllib3(server: Server, key: str) -> Callable[[], requests.Response]:
+    """Returns a function that places the order with the sample of the retry libraries' guide."""
+    names: dict[str, Any] = {}
+    exec(samples(DOCS / "clients/retry-libraries.md", "Retry libraries")[0], names)
+    names["session"].headers["Authorization"] = "Bearer alice"
+    return lambda: names["post"](str(server.client.base_url.join("/orders")), key, {"amount": 1200})
+
+
+@pytest.mark.parametrize("framework", ["fastapi", "django"])
+@pytest.mark.parametrize("failure", ["kill_before_commit", "kill_after_commit"])
+def test_retry_library_finishes_a_resumable_order(
+    framework: str, failure: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with start(framework, "resumable") as server:
+        database, key, statuses = server.database, unique(), []
+        database.execute("INSERT INTO failures VALUES (%s, %s)", key, failure)
+
+        def age_the_claim(retry: Retry, response: Any = None) -> None:
+            statuses.append(response and response.status)
+            database.pass_time(key, "11 seconds")
+
+        monkeypatch.setattr(Retry, "sleep", age_the_claim)
+        response = post_with_urllib3(server, key)()
+        assert (response.status_code, database.entries(key)) == (201, ["order"])
+        assert statuses[:2] == [None, 503]
+
+
+@pytest.mark.parametrize("framework", ["fastapi", "django"])
+def test_retry_library_gets_a_slow_order(framework: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with start(framework, "at-most-once") as server, server.database.connect() as gate:
+        database, key = server.database, unique()
+        database.execute("INSERT INTO failures VALUES (%s, 'client_timeout')", key)
+        gate.execute("SELECT pg_advisory_lock(1)")
+        first = in_background(post_with_urllib3(server, key))
+        wait_until("the handler", lambda: not database.count("failures"))
+        database.pass_time(key, "11 seconds")  # The duplicate would otherwise wait for ten seconds.
+        sleep = Retry.sleep
+        monkeypatch.setattr(Retry, "sleep", lambda *arguments: (gate.close(), sleep(*arguments)))
+        duplicate = post_with_urllib3(server, key)()
+        gate.close()
+        assert (duplicate.status_code, duplicate.content) == (201, first.result().content)
+        assert database.entries(key) == ["order"]

@@ -59,7 +59,7 @@ def test_waiter_gives_way_to_a_request_that_needs_its_connection(database: Datab
         requests = [in_background(server.post, "/meet/connected", "first", "") for _ in range(2)]
         wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
         assert server.post("/meet/connected", "second", "").status_code == 200
-        assert sorted(problem(request.result()) for request in requests) == [(200, None), (409, "in-progress")]
+        assert sorted(problem(request.result()) for request in requests) == [(200, None), (503, "in-progress")]
 
 
 def test_requests_that_need_no_connection_share_those_of_oncekey(database: Database) -> None:

@@ -16,8 +16,26 @@ def test_wait_ends_with_in_progress(tuned: Server, path: str) -> None:
         first = in_background(tuned.post, path, key, "wait")
         wait_for_handler()
         response = tuned.post(path, key, "wait")
-    assert (problem(response), response.headers["retry-after"]) == ((409, "in-progress"), "2")
+    assert (problem(response), response.headers["retry-after"]) == ((503, "in-progress"), "2")
     assert response.json()["operation_id"] == first.result().headers["oncekey-operation-id"]
+
+
+@pytest.mark.parametrize("server_kind", ["sqlalchemy+asyncpg", "gunicorn"])
+@pytest.mark.parametrize(
+    ("options", "status"),
+    [
+        ({"profile": "ietf"}, 409),
+        ({"in_progress_status": 202}, 202),
+        ({"profile": "ietf", "in_progress_status": 503}, 503),
+    ],
+)
+def test_profile_and_option_choose_the_status(database: Database, server_kind: str, options: dict, status: int) -> None:
+    with Server.start(database, server_kind, duplicate_wait=0, **options) as server:
+        with database.gate() as wait_for_handler:
+            first = in_background(server.post, "/transactional", "key", "wait")
+            wait_for_handler()
+            assert problem(server.post("/transactional", "key", "wait")) == (status, "in-progress")
+        assert first.result().status_code == 201
 
 
 def test_serializable_transactions_work_and_waiters_are_bounded(database: Database, kind: str) -> None:
@@ -78,7 +96,7 @@ def test_nobody_waits_for_an_old_claim(server: Server, age: str, retry_after: Se
         wait_for_handler()
         server.database.pass_time(key, age)
         response = server.post("/at-most-once", key, "wait")
-    assert (problem(response), first.result().status_code) == ((409, "in-progress"), 201)
+    assert (problem(response), first.result().status_code) == ((503, "in-progress"), 201)
     assert int(response.headers["retry-after"]) in retry_after
     assert server.metric("oncekey_wait_duration_seconds_count") == waits
 

@@ -134,9 +134,10 @@ impl Code {
                 Profile::Stripe | Profile::YooKassa => StatusCode::BAD_REQUEST,
             },
             Self::InProgress => match profile {
-                Profile::Default | Profile::YooKassa => StatusCode::ACCEPTED,
+                // Retry libraries repeat a request after a 503. They give up after a 409, and take a 202 for a success.
+                Profile::Default | Profile::Webhook => StatusCode::SERVICE_UNAVAILABLE,
+                Profile::YooKassa => StatusCode::ACCEPTED,
                 Profile::Ietf | Profile::Stripe | Profile::JsonRpc => StatusCode::CONFLICT,
-                Profile::Webhook => StatusCode::SERVICE_UNAVAILABLE,
             },
             Self::ResponseNotStored => StatusCode::CONFLICT,
             Self::BodyTooLarge => StatusCode::PAYLOAD_TOO_LARGE,

@@ -26,7 +26,7 @@ fn statuses_and_retry_advice_match_protocol() {
         ("scope-invalid", [400, 400, 400], "fix-request"),
         ("request-invalid", [400, 400, 400], "fix-request"),
         ("key-reused", [409, 422, 400], "never"),
-        ("in-progress", [202, 409, 409], "same-key"),
+        ("in-progress", [503, 409, 409], "same-key"),
         ("body-too-large", [413, 413, 413], "fix-request"),
         ("response-not-stored", [409, 409, 409], "never"),
         ("upstream-unreachable", [502, 502, 502], "same-key"),

@@ -46,7 +46,7 @@ async fn duplicate_gets_in_progress_after_its_wait() {
     let once = shop.once().await.duplicate_wait(Duration::from_millis(20));
     let duplicate = async {
         let answer = send(&once, "k", "wait").await;
-        assert_eq!((answer.summary().as_str(), answer.header("retry-after")), ("409 in-progress", Some("2")));
+        assert_eq!((answer.summary().as_str(), answer.header("retry-after")), ("503 in-progress", Some("2")));
         assert!(answer.header("oncekey-operation-id").is_some());
     };
     while_held(&shop, &once, "wait", duplicate).await;
@@ -56,7 +56,7 @@ async fn duplicate_gets_in_progress_after_its_wait() {
 async fn conflicts_are_logged_with_their_operation_and_without_their_key() {
     let (shop, log) = (Shop::open().await, Log::capture());
     let once = shop.once().await.duplicate_wait(Duration::ZERO);
-    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "409 in-progress") };
+    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "503 in-progress") };
     let first = while_held(&shop, &once, "wait", duplicate).await;
     assert!(send(&once, "k", "wait").await.is_replay());
     assert_eq!(send(&once, "k", "insert b").await.summary(), "409 key-reused");
@@ -76,7 +76,7 @@ async fn conflicts_are_logged_with_their_operation_and_without_their_key() {
 async fn duplicate_polls_at_growing_intervals() {
     let (shop, metrics) = (Shop::open().await, Metrics::capture());
     let once = shop.once().await.duplicate_wait(Duration::from_millis(500));
-    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "409 in-progress") };
+    let duplicate = async { assert_eq!(send(&once, "k", "wait").await.summary(), "503 in-progress") };
     while_held(&shop, &once, "wait", duplicate).await;
     // Ten pauses fill the wait. A slow machine has time for fewer polls, or for none.
     let polls = metrics.get("oncekey_store_duration_seconds lookup");
@@ -114,12 +114,12 @@ async fn waiter_over_the_limit_is_refused_and_cancelled_waiters_leave() {
 #[tokio::test]
 async fn status_of_in_progress_can_be_chosen() {
     let shop = Shop::open().await;
-    let once = shop.once().await.duplicate_wait(Duration::ZERO).in_progress_status(503);
+    let once = shop.once().await.duplicate_wait(Duration::ZERO).in_progress_status(409);
     let gate = shop.close_gate().await;
     tokio::join!(send(&once, "k", "wait"), async {
         shop.wait_at_gate(1).await;
         let duplicate = send(&once, "k", "wait").await;
-        assert_eq!((duplicate.summary().as_str(), duplicate.header("retry-after")), ("503 in-progress", Some("2")));
+        assert_eq!((duplicate.summary().as_str(), duplicate.header("retry-after")), ("409 in-progress", Some("2")));
         drop(gate);
     });
 }

@@ -60,7 +60,7 @@
 //! - Each key belongs to a scope, such as an account. A [`ScopeExtractor`] reads it from your
 //!   session or token, and a keyed request without a scope is rejected.
 //! - Reusing a key for a different request returns 409 `key-reused`. A duplicate of a running
-//!   request waits for its response, and receives 202 if that takes over a minute (by default).
+//!   request waits for its response, and receives 503 if that takes over a minute (by default).
 //! - Responses are recorded and replayed, including most errors. By default, the exceptions are:
 //!   - 401, 403 and 415 free the key for any request.
 //!   - 425, 429, and a 503 with `Retry-After` let a retry execute again.

@@ -77,7 +77,7 @@ pub(super) const URLLIB3: Library = Library {
     name: "urllib3",
     guide: "clients/retry-libraries",
     packages: &["pypi:urllib3"],
-    section: Some("Retry libraries"),
+    section: None,
     runtime: Runtime::Python,
     caller: Some("call_post.py"),
 };
@@ -85,7 +85,7 @@ pub(super) const HTTPX_RETRIES: Library = Library {
     name: "httpx-retries",
     guide: "clients/retry-libraries",
     packages: &["pypi:httpx-retries", "pypi:httpx"],
-    section: Some("Retry libraries"),
+    section: None,
     runtime: Runtime::Python,
     caller: Some("call_post.py"),
 };
@@ -93,7 +93,7 @@ pub(super) const KY: Library = Library {
     name: "ky",
     guide: "clients/retry-libraries",
     packages: &["npm:ky"],
-    section: Some("Retry libraries"),
+    section: None,
     runtime: Runtime::Node,
     caller: Some("call_post.js"),
 };
@@ -101,7 +101,7 @@ pub(super) const AXIOS_RETRY: Library = Library {
     name: "axios-retry",
     guide: "clients/retry-libraries",
     packages: &["npm:axios-retry", "npm:axios"],
-    section: Some("Retry libraries"),
+    section: None,
     runtime: Runtime::Node,
     caller: Some("call_post.js"),
 };

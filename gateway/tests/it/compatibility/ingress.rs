@@ -119,6 +119,7 @@ impl State {
         }
 
         let request = TestRequest::post(head.uri.path()).key(key).header("authorization", header("authorization"));
+        let request = request.header("x-account", header("x-account"));
         let received = Client::new(self.api).call(&request.json(body)).await?;
         *self.responses.lock() += 1;
         let body = match fate {

@@ -295,9 +295,13 @@ impl<'a> Deployment<'a> {
         self.assert_created_once("during", during_restart).await;
     }
 
-    /// A duplicate gets the order after `in-progress`, with the gateway's status and with the Python package's.
+    /// A duplicate gets the order after `in-progress`, with the default status and with others.
     async fn in_progress(&mut self) {
-        for (key, status) in [("slow-202", ""), ("slow-409", "defaults.in_progress_status = 409")] {
+        for (key, status) in [
+            ("slow-503", ""),
+            ("slow-202", "defaults.in_progress_status = 202"),
+            ("slow-409", "defaults.in_progress_status = 409"),
+        ] {
             let upstream = format!("upstream = 'http://{}'", self.addresses[1]);
             let settings = format!("{upstream}\ndefaults.duplicate_wait = '0s'\n{status}\n{}", self.settings);
             self.gateway.reload(&settings).await;

@@ -14,8 +14,7 @@ const POLLER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/a
 #[ignore = "runs third-party software"]
 async fn standard_poller_reports_the_result_of_the_payment() {
     let routes = example("gateway/async-operations", "Slow requests and polling", "toml");
-    // These defaults are those of the guide that sets up the gateway.
-    let defaults = "[defaults]\nscope = ['authorization']\nin_progress_status = 503";
+    let defaults = "[defaults]\nscope = ['authorization']";
     let (upstream, gateway) = setup(&format!("{routes}{defaults}")).await;
     let cases = [
         ("paid", "201", "Succeeded 201"),

@@ -300,7 +300,7 @@ async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies(
         .gateway
         .start_peer(&fixture.upstream.url(), &format!("{ROUTE}{LONG_RECORD_TIMEOUT}duplicate_wait = \"100ms\"\n"))
         .await;
-    assert_problem(&peer.send(&echo("k")).await, 202, "in-progress");
+    assert_problem(&peer.send(&echo("k")).await, 503, "in-progress");
     assert_eq!(peer.send(&echo("other").header("x-test-status", "422")).await.status, 422);
     assert_eq!(peer.stats().await["records"]["unknown"], 0);
     fixture.sql.execute("COMMIT").await;
@@ -328,7 +328,7 @@ async fn poll_ends_the_attempt_of_a_dead_gateway() {
     // Once a poll has said `not-committed`, the attempt cannot commit. A repeated request can.
     assert_problem(&poll(0).await, 503, "not-committed");
     assert!(!fixture.try_complete("lost", 1).await);
-    assert_problem(&peer.send(&request("lost")).await, 202, "in-progress");
+    assert_problem(&peer.send(&request("lost")).await, 503, "in-progress");
     assert!(fixture.try_complete("lost", 2).await);
     assert_committed(&poll(0).await);
 

@@ -115,7 +115,7 @@ async fn wait_for_duplicate_with(redis: Option<&RedisServer>, is_expected: fn(i6
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
     let duplicate = async || {
         postgres.execute(&database, "SELECT pg_stat_statements_reset()").await.expect("reset statistics");
-        assert_eq!(fixture.send(peer.address, "k", &[]).await.expect("response").status, 202);
+        assert_eq!(fixture.send(peer.address, "k", &[]).await.expect("response").status, 503);
         let count = "SELECT coalesce(sum(calls), 0)::bigint FROM pg_stat_statements \
             WHERE query NOT LIKE '%pg_stat_statements%'";
         is_expected(postgres.number(&database, count).await.expect("count")).then_some(())

@@ -141,7 +141,7 @@ pub(crate) fn problem_response(
     // gRPC has no 202, so report an operation in progress as an error.
     let mut format = options.format().clone();
     if format.in_progress == StatusCode::ACCEPTED {
-        format.in_progress = StatusCode::CONFLICT;
+        format.in_progress = StatusCode::SERVICE_UNAVAILABLE;
     }
     let options = ResponseOptions::new(format, options.headers().clone());
     let (mut head, body) = response::problem_response(problem, &options, Some(retry_after)).into_parts();

@@ -85,7 +85,7 @@ impl Routes {
     /// path matches last.
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
         let mut table = Self { key_sources: Route::all().get_key_sources(), ..Self::default() };
-        for route in routes.into_iter().map(Route::with_profile_rules) {
+        for route in routes.into_iter().map(Route::finish) {
             if route.is_webhook() && route.policy.transactional {
                 return Err(RouteError::TransactionalWebhook(route.name().to_owned()));
             }

@@ -47,7 +47,7 @@ impl Prelude {
                 let head = format!("{head}: large\r\nContent-Length: {}\r\n\r\n", body.len());
                 ([head.as_bytes(), body.as_bytes()].concat(), Some(413))
             }
-            Self::InProgress => (raw_order("slow", &["X-Test-Gate: slow"]), Some(202)),
+            Self::InProgress => (raw_order("slow", &["X-Test-Gate: slow"]), Some(503)),
         }
     }
 }

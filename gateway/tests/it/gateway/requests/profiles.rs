@@ -38,7 +38,7 @@ async fn first_unreadable_and_first_large_webhook_of_each_route_are_logged() {
 async fn profile_selects_statuses() {
     let upstream = CountingUpstream::start().await;
     for (profile, reused_status, in_progress_status) in
-        [("default", 409, 202), ("ietf", 422, 409), ("stripe", 400, 409)]
+        [("default", 409, 503), ("ietf", 422, 409), ("stripe", 400, 409)]
     {
         let settings =
             format!("profile = \"{profile}\"\n[defaults]\nscope = ['header:X-Account-Id']\nduplicate_wait = \"0s\"\n");
@@ -57,8 +57,7 @@ async fn profile_selects_statuses() {
             assert_eq!(retry.status.as_u16(), in_progress_status, "{profile}");
             assert_eq!(retry.problem(), Some("in-progress"), "{profile}");
             assert_eq!(retry.header("retry-after"), Some("2"), "{profile}");
-            let media_type = if in_progress_status == 202 { "application/json" } else { "application/problem+json" };
-            assert_eq!(retry.header("content-type"), Some(media_type), "{profile}");
+            assert_eq!(retry.header("content-type"), Some("application/problem+json"), "{profile}");
             upstream.open_gate(profile);
         });
         assert_eq!(first.expect("response").status, 201);

@@ -1,7 +1,7 @@
 //! Duplicates that arrive while the first request is running.
 //!
 //! The `gated` upstream sends one response per `notify_one`, and numbers its calls from 0. A request
-//! that stops waiting gets 202 (in progress), by default after 60 seconds.
+//! that stops waiting gets 503 (in progress), by default after 60 seconds.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ async fn only_a_duplicate_stops_waiting_by_default() {
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
     let start = Instant::now();
-    assert_eq!(harness.send(order("k")).await.status(), 202);
+    assert_eq!(harness.send(order("k")).await.status(), 503);
     assert_eq!(start.elapsed().as_secs(), 60);
 
     oncekey_testkit::store::advance_time(8 * MINUTE).await;

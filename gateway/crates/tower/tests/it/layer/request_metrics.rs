@@ -149,7 +149,7 @@ async fn overhead_excludes_execution_and_wait() {
     gate.open();
     run_pending_tasks().await;
     let duplicate = harness.spawn(order("k"));
-    assert_eq!(duplicate.await.unwrap().status(), 202);
+    assert_eq!(duplicate.await.unwrap().status(), 503);
     assert_eq!(first.await.unwrap().status(), 201);
     let all = take_histograms(&harness.metrics);
     assert_eq!(all["oncekey_execution_duration_seconds"], [30.0]);
@@ -173,7 +173,7 @@ async fn each_duplicate_counts_as_one_wait() {
     run_pending_tasks().await;
     advance_time(Duration::from_secs(1)).await;
     for duplicate in [first, peer.spawn(order("k"))] {
-        assert_eq!(duplicate.await.unwrap().status(), 202);
+        assert_eq!(duplicate.await.unwrap().status(), 503);
     }
     run_pending_tasks().await;
     let waits = &take_histograms(&peer.metrics)["oncekey_wait_duration_seconds"];
@@ -195,7 +195,7 @@ async fn wait_ends_when_the_client_disconnects_although_the_call_goes_on() {
             signal.notify();
         };
         let (response, ()) = tokio::join!(Arc::clone(&signal).scope(node.send(order("k"))), disconnect);
-        assert_eq!(response.status(), 202);
+        assert_eq!(response.status(), 503);
         run_pending_tasks().await;
         let waits = &take_histograms(&node.metrics)["oncekey_wait_duration_seconds"];
         assert_eq!(waits.iter().map(|seconds| seconds.round()).collect::<Vec<_>>(), [1.0]);

@@ -6,7 +6,7 @@
 use http::{HeaderMap, HeaderValue, StatusCode};
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_testkit::with;
-use oncekey_tower::ResponseOptions;
+use oncekey_tower::{ResponseOptions, ScopeExtractor};
 
 use crate::layer::bodies::full;
 use crate::layer::harness::*;
@@ -27,6 +27,31 @@ async fn duplicate(setup: Setup) -> http::Response<bytes::Bytes> {
     let _first = harness.spawn(order("k"));
     run_pending_tasks().await;
     harness.send(order("k")).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn in_progress_is_a_202_by_default_only_if_it_can_be_polled() {
+    let options = |format| ResponseOptions::new(format, HeaderMap::new());
+    let with_profile = |profile| options(ProblemFormat::new(profile));
+    let with_type_base = options(with!(ProblemFormat::default(), type_base = "/problems/".to_owned()));
+    let with_503 = options(with!(ProblemFormat::default(), in_progress = StatusCode::SERVICE_UNAVAILABLE));
+    // Each route, its status, and its status with a `response_timeout`.
+    for (route, status, slow_status) in [
+        (orders(), 503, 202),
+        (orders().profile(Profile::Default), 503, 202),
+        (orders().response_options(with_type_base), 503, 202),
+        (orders().response_options(with_503), 503, 503),
+        (orders().scope(ScopeExtractor::fixed("all")), 503, 503),
+        (orders().response_options(with_profile(Profile::Ietf)), 409, 409),
+        (orders().response_options(with_profile(Profile::Stripe)), 409, 409),
+        (orders().response_options(with_profile(Profile::YooKassa)), 202, 202),
+    ] {
+        for (route, status) in [(route.clone(), status), (route.response_timeout(SECOND), slow_status)] {
+            let response = duplicate(Setup::with_route(route.clone())).await;
+            assert_eq!((response.status().as_u16(), problem(&response)), (status, Some("in-progress")), "{route:?}");
+            assert_eq!(header_values(&response, "Retry-After"), ["2"]);
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -58,11 +83,11 @@ async fn extra_headers_apply_only_to_generated_responses() {
     let harness = setup().start(Upstream::counting()).await;
     let rejected = mismatch(&harness).await;
     assert_eq!(problem(&rejected), Some("key-reused"));
-    let accepted = duplicate(setup()).await;
-    assert_eq!(accepted.status(), 202);
-    assert_eq!(header_values(&accepted, "Retry-After"), ["2"]);
+    let in_progress = duplicate(setup()).await;
+    assert_eq!(in_progress.status(), 503);
+    assert_eq!(header_values(&in_progress, "Retry-After"), ["2"]);
     let unscoped = http::Request::post("/orders").header("Idempotency-Key", "k").body(full("")).unwrap();
-    for generated in [&rejected, &accepted, &harness.send(unscoped).await] {
+    for generated in [&rejected, &in_progress, &harness.send(unscoped).await] {
         assert_eq!(header_values(generated, "Access-Control-Allow-Origin"), ["https://shop.example"]);
         assert_eq!(header_values(generated, "Vary"), ["Origin", "Accept-Language"]);
         assert!(header_values(generated, "Content-Type")[0].ends_with("json"));

@@ -205,7 +205,7 @@ async fn waiter_on_retryable_stream_must_retry() {
     gate.notify_one();
     assert_eq!(first.await.unwrap().body(), "slow down");
     let waiter = waiter.await.unwrap();
-    assert_eq!((waiter.status().as_u16(), problem(&waiter)), (202, Some("in-progress")));
+    assert_eq!((waiter.status().as_u16(), problem(&waiter)), (503, Some("in-progress")));
     gate.notify_one();
     assert_eq!(harness.send(order("k")).await.body(), "done");
 }

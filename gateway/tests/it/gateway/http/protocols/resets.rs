@@ -88,7 +88,7 @@ async fn reset_discards_only_incomplete_requests() {
             retry.head(1, request_head(&key, phase), EndStream::No).await.expect("send");
             retry.data(1, "whole body", EndStream::Yes).await.expect("send");
             match retry.outcome(1).await.expect("frames") {
-                StreamOutcome::Response(202) => None,
+                StreamOutcome::Response(503) => None,
                 outcome => Some(outcome),
             }
         })
