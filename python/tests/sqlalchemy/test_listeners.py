@@ -3,18 +3,27 @@
 Each service also runs without oncekey, which shows the right result.
 """
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any
 
 import pytest
 from sqlalchemy import event, func, insert, select, text
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Session, sessionmaker
 
 import oncekey
 from oncekey import TransactionError
 from oncekey.sqlalchemy import JoiningSession, commit_or_flush
 from tests.support.harness import Database
-from tests.support.sessions import Order, Shop, Wallet, Work, run_service, with_and_without_oncekey
+from tests.support.sessions import (
+    Order,
+    Shop,
+    Wallet,
+    Work,
+    in_each_caller_and_control,
+    run_service,
+    with_and_without_oncekey,
+)
 
 
 def send_jobs_after_commit(units: Any, dropping_event: str | None) -> list[int]:
@@ -113,6 +122,32 @@ def test_application_may_take_over_its_queue(shop: Shop, units: Any, is_protecte
         shop, units, lambda unit: (place(unit), sent.extend(unit.info.pop("jobs", ()))), is_protected=is_protected
     )
     assert (shop.orders(), sent) == ([1], [1])
+
+
+def import_with_a_duplicate(db: Session) -> None:
+    place(db)
+    for order_id in (2, 1, 3):
+        with suppress(IntegrityError), db.begin_nested():
+            queue(db, order_id)
+            db.execute(insert(Order).values(id=order_id))
+    commit_or_flush(db)
+
+
+@in_each_caller_and_control
+@pytest.mark.parametrize("is_joined", [False, True], ids=["own", "joined"])
+@pytest.mark.parametrize("dropping_event", ["after_rollback", "after_soft_rollback"])
+def test_savepoint_may_drop_its_own_job_once_the_earlier_ones_are_sent(
+    shop: Shop, units: Any, caller: str, is_joined: bool, dropping_event: str
+) -> None:
+    def work(own: Session) -> None:
+        with units() if is_joined else nullcontext(own) as db:
+            queues.append(send_jobs_after_commit(db, None))
+            event.listen(db, dropping_event, lambda db, *_: drop_jobs(db))
+            import_with_a_duplicate(db)
+
+    queues: list[list[int]] = []
+    shop.run_in(caller, work)
+    assert (shop.orders(), queues) == ([1, 2, 3], [[1, 2, 3]])
 
 
 def assert_fails_only_with_oncekey(shop: Shop, units: Any, service: Work, sent: list[int]) -> None:

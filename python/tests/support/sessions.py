@@ -12,9 +12,11 @@ import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI
 from fastapi.testclient import TestClient
 from sqlalchemy import ForeignKey, NullPool, create_engine
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import async_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, relationship, sessionmaker
+from sqlalchemy.util import await_only
 
+import oncekey
 from oncekey.fastapi import Idempotency
 from tests.support.harness import Database
 
@@ -130,6 +132,35 @@ class Shop:
         with self.sessions() as db:
             return work(db)
 
+    def run_in(self, caller: str, work: Work) -> None:
+        """Calls `work` in a transactional `route`, in `once` or in a `step`. A `control` runs without oncekey."""
+
+        def function(db: Any) -> Any:
+            return db.run_sync(call_work) if self.is_async else call_work(db)
+
+        def call_work(db: Session) -> None:
+            work(db)
+
+        def call_oncekey(db: Session) -> None:
+            # `aonce` and `astep` need the asynchronous session, whose `run_sync` has called this function.
+            source = async_session(db) or db
+            if caller == "once":
+                result = (oncekey.aonce if self.is_async else oncekey.once)(source, function, scope="a", key="key")
+            else:
+                operation = oncekey.current_operation()
+                result = (operation.astep if self.is_async else operation.step)("step", source, function)
+            if self.is_async:
+                await_only(result)
+
+        if caller in ("control", "once"):
+            self.run_job(work if caller == "control" else call_oncekey)
+            return
+        if caller == "route":
+            self.serve(call_work)
+        else:
+            self.serve(call_oncekey, Depends(self.idempotency.resumable()))
+        self.post().raise_for_status()
+
     def orders(self) -> list[int]:
         return [order_id for (order_id,) in self.database.execute("SELECT id FROM orders ORDER BY id")]
 
@@ -138,6 +169,8 @@ class Shop:
 
 
 with_and_without_oncekey = pytest.mark.parametrize("is_protected", [True, False], ids=["protected", "control"])
+in_each_caller = pytest.mark.parametrize("caller", ["route", "once", "step"])
+in_each_caller_and_control = pytest.mark.parametrize("caller", ["route", "once", "step", "control"])
 
 
 def run_service(shop: Shop, units: Callable[[], Session], service: Work, *, is_protected: bool) -> None:
