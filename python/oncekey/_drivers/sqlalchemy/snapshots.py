@@ -1,0 +1,152 @@
+"""Keeps the values that objects had at `commit_or_flush`, for the code that waits for oncekey's commit.
+
+A snapshot keeps no object alive. Each object would otherwise stay in its session's identity map, which every commit
+goes through, and a loop of commits would take quadratic time.
+"""
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from functools import partial
+from operator import is_
+from typing import Any
+from weakref import WeakKeyDictionary, WeakValueDictionary, ref
+
+from sqlalchemy.orm import InstanceState, Session, make_transient_to_detached, object_session
+from sqlalchemy.orm.attributes import instance_state, set_committed_value
+
+from oncekey._drivers.sqlalchemy.objects import loaded_columns, loaded_relationships
+
+
+class _Row:
+    """One object's values in each snapshot. The row outlasts the object only while another row refers to it."""
+
+    def __init__(self, instance: object) -> None:
+        state = instance_state(instance)
+        self._mapper, self._primary_key = state.mapper, state.identity or ()
+        self.original = ref(instance)
+        # Keep a related object that is in no session. No snapshot has its values, and no commit goes through it.
+        self._stand_in = None if state.persistent else instance
+        # The columns and the relationships in each snapshot, by its number. The latter hold rows instead of objects.
+        self.values: dict[int, tuple[dict[str, object], dict[str, object]]] = {}
+
+    def instance(self) -> object:
+        """Returns the row's object, or a detached copy if the application has dropped that object."""
+        if (original := self.original()) is not None:
+            return original
+        if self._stand_in is None:
+            self._stand_in = self._mapper.class_manager.new_instance()
+            for column, value in zip(self._mapper.primary_key, self._primary_key, strict=True):
+                set_committed_value(self._stand_in, self._mapper.get_property_by_column(column).key, value)
+            make_transient_to_detached(self._stand_in)
+        return self._stand_in
+
+
+class _Snapshots:
+    """A series of snapshots of loaded attributes, which are numbered from 0."""
+
+    def __init__(self) -> None:
+        self.taken: list[list[ref[_Row]]] = []  # The rows that have values in each snapshot.
+        self._by_object: WeakKeyDictionary[InstanceState[Any], _Row] = WeakKeyDictionary()
+        self._related: WeakValueDictionary[object, _Row] = WeakValueDictionary()  # By identity key
+        self._changed: dict[object, object] = {}  # By identity key
+
+    def note_flush(self, session: Session) -> None:
+        """Keeps a changed object alive until the next snapshot, if its copy would otherwise have old values."""
+        for instance in session.dirty if self._related else ():
+            if (identity := instance_state(instance).identity_key) in self._related:
+                self._changed[identity] = instance
+
+    def take(self, instances: Iterable[object]) -> None:
+        number, rows = len(self.taken), []
+        for instance in instances:
+            columns, relationships = loaded_columns(instance), loaded_relationships(instance)
+            if columns or relationships:
+                row = self._row_of(instance)
+                row.values[number] = columns, _map_related(self._row_of_related, relationships)
+                rows.append(ref(row))
+        self.taken.append(rows)
+        self._changed = {}
+
+    def _row_of(self, instance: object) -> _Row:
+        state = instance_state(instance)
+        if (row := self._by_object.get(state)) is None:
+            # Continue the row of a dropped object that was loaded again, or its copy would miss the later changes.
+            row = self._related.get(state.identity_key) if self._related else None
+            if row is None or row.original() is not None:
+                row = _Row(instance)
+            row.original = ref(instance)
+            self._by_object[state] = row
+        return row
+
+    def _row_of_related(self, instance: object) -> _Row:
+        row = self._related[instance_state(instance).identity_key] = self._row_of(instance)
+        return row
+
+    def entries(self, numbers: Iterable[int]) -> Iterator[tuple[object, str, object]]:
+        """Yields the (object, attribute name, value) entries of some snapshots."""
+        for number in numbers:
+            rows = [row for weak in self.taken[number] if (row := weak()) is not None]
+            # Yield the columns first, because a collection can need them, for example as the keys of its members.
+            for row in rows:
+                columns, _ = row.values[number]
+                for name, value in columns.items():
+                    yield row.instance(), name, value
+            for row in rows:
+                _, relationships = row.values[number]
+                for name, value in _map_related(_Row.instance, relationships).items():
+                    yield row.instance(), name, value
+
+
+def _map_related(function: Callable[[Any], object], relationships: dict[str, object]) -> dict[str, object]:
+    """Returns `relationships` with the result of `function` in place of each related object."""
+    mapped = dict(relationships)
+    for name, value in relationships.items():
+        if value is not None:
+            mapped[name] = list(map(function, value)) if type(value) is list else function(value)
+    return mapped
+
+
+def _set(instance: object, name: str, value: object) -> None:
+    with suppress(Exception):  # A collection that rejects its members stays expired.
+        set_committed_value(instance, name, value)
+
+
+class CommittedObjects:
+    """Keeps the objects of joined sessions readable for the callbacks that wait for oncekey's commit.
+
+    A session has usually closed by then, so it cannot reload what its commit or a later rollback has expired.
+    """
+
+    def __init__(self) -> None:
+        self._snapshots = _Snapshots()
+        self._seen: dict[int, list[object]] = {}  # The values of each object, by its `id`, at the last snapshot.
+        self._restored: set[tuple[InstanceState[Any], str]] = set()
+        self._next_to_restore = 0
+
+    def note_commit(self, session: Session) -> Callable[[], None]:
+        """Returns a function that gives the expired attributes of detached objects the values that they have now."""
+        # Copy only what has changed. A loop of commits would otherwise copy each object again and again.
+        self._snapshots.take(filter(self._is_new, session.identity_map.values()))
+        return partial(self._restore, len(self._snapshots.taken))
+
+    def note_flush(self, session: Session) -> None:
+        """Makes the next snapshot copy the flushed objects, whose collections may have changed in place."""
+        self._snapshots.note_flush(session)
+        for instance in session.dirty if self._seen else ():
+            self._seen.pop(id(instance), None)
+
+    def _is_new(self, instance: object) -> bool:
+        # Refer weakly to every value that allows it, which includes related objects and collections.
+        new = [ref(value) if type(value).__weakrefoffset__ else value for value in vars(instance).values()]
+        old = self._seen.get(id(instance), ())
+        self._seen[id(instance)] = new
+        return len(old) != len(new) or not all(map(is_, old, new))
+
+    def _restore(self, end: int) -> None:
+        numbers, self._next_to_restore = range(self._next_to_restore, end), end
+        for instance, name, value in self._snapshots.entries(numbers):
+            attribute = instance_state(instance), name
+            has_own_value = name in vars(instance) and attribute not in self._restored
+            if not has_own_value and object_session(instance) is None:
+                _set(instance, name, value)
+                self._restored.add(attribute)
