@@ -17,7 +17,7 @@ import psycopg
 import pytest
 import sqlmodel
 from fastapi import Depends, Header, HTTPException, Response
-from sqlalchemy import Engine, event, func, insert, select, text
+from sqlalchemy import Connection, Engine, event, func, insert, select, text
 from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
@@ -78,10 +78,10 @@ def test_retry_after_a_failure_places_one_order(shop: Shop, units: Factory, fail
         if failures and failures.pop() == "exception":
             raise HTTPException(500)
         if failure == "lost connection" and not killed:
-            event.listen(db, "before_commit", kill)
+            event.listen(db.connection(), "commit", kill)
 
-    def kill(db: Session) -> None:
-        killed.append(db.scalar(text("SELECT pg_backend_pid()")))
+    def kill(connection: Connection) -> None:
+        killed.append(connection.scalar(text("SELECT pg_backend_pid()")))
         shop.database.execute("SELECT pg_terminate_backend(%s, 60000)", killed[0])
 
     killed: list[int] = []

@@ -20,6 +20,7 @@ from tests.support.sessions import (
     Shop,
     Wallet,
     Work,
+    in_each_caller,
     in_each_caller_and_control,
     run_service,
     with_and_without_oncekey,
@@ -148,6 +149,20 @@ def test_savepoint_may_drop_its_own_job_once_the_earlier_ones_are_sent(
     queues: list[list[int]] = []
     shop.run_in(caller, work)
     assert (shop.orders(), queues) == ([1, 2, 3], [[1, 2, 3]])
+
+
+@in_each_caller
+def test_savepoint_may_undo_a_helper_together_with_its_job(shop: Shop, caller: str) -> None:
+    def work(db: Session) -> None:
+        queues.append(send_jobs_after_commit(db, "after_rollback"))
+        with suppress(LookupError), db.begin_nested():
+            place(db, 1)
+            raise LookupError
+        place(db, 2)
+
+    queues: list[list[int]] = []
+    shop.run_in(caller, work)
+    assert (shop.orders(), queues) == ([2], [[2]])
 
 
 def assert_fails_only_with_oncekey(shop: Shop, units: Any, service: Work, sent: list[int]) -> None:

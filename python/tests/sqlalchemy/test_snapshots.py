@@ -95,7 +95,7 @@ def test_rollback_keeps_an_object_with_any_kind_of_relationship(shop: Shop, kind
     assert (shop.post().status_code, wallet.balance) == (402, 5)
 
 
-@pytest.mark.parametrize("is_joined", [True])
+@own_and_joined
 @pytest.mark.parametrize("collection_class", [list, set, attribute_keyed_dict("id")], ids=["list", "set", "dict"])
 def test_listener_reads_related_objects_that_the_application_has_dropped(
     shop: Shop, units: Any, is_joined: bool, collection_class: Any

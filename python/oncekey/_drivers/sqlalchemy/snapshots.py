@@ -11,7 +11,7 @@ from operator import is_
 from typing import Any
 from weakref import WeakKeyDictionary, WeakValueDictionary, ref
 
-from sqlalchemy.orm import InstanceState, Session, make_transient_to_detached, object_session
+from sqlalchemy.orm import InstanceState, Session, SessionTransaction, make_transient_to_detached, object_session
 from sqlalchemy.orm.attributes import instance_state, set_committed_value
 
 from oncekey._drivers.sqlalchemy.objects import loaded_columns, loaded_relationships
@@ -150,3 +150,53 @@ class CommittedObjects:
             if not has_own_value and object_session(instance) is None:
                 _set(instance, name, value)
                 self._restored.add(attribute)
+
+
+class ExpiredValues:
+    """Lends the values that `commit_or_flush` has expired on oncekey's own session to its `after_commit` listeners.
+
+    Those listeners cannot query. Without oncekey they need not, because a commit expires the objects only after them.
+    """
+
+    def __init__(self) -> None:
+        self._snapshots = _Snapshots()
+        self._first: dict[SessionTransaction | None, int] = {}  # The first snapshot that each open savepoint holds.
+        self._next_to_lend = 0
+        self._lent: dict[InstanceState[Any], set[str]] = {}
+        self._wholly_expired: set[InstanceState[Any]] = set()
+
+    def note_commit(self, session: Session) -> None:
+        """Keeps the values that `session` is about to expire."""
+        self._first.setdefault(session.get_nested_transaction(), len(self._snapshots.taken))
+        self._snapshots.take(session.identity_map.values())
+
+    def note_flush(self, session: Session) -> None:
+        self._snapshots.note_flush(session)
+
+    def lend(self, session: Session) -> None:
+        """Gives each expired attribute its last value. Call it before the listeners hear of a commit or a release."""
+        savepoint = session.get_nested_transaction()
+        # Lend each snapshot to only one savepoint's release, or a loop of savepoints would take quadratic time.
+        numbers = range(0 if savepoint is None else self._next_to_lend, len(self._snapshots.taken))
+        self._next_to_lend = numbers.stop
+        if savepoint is not None and savepoint in self._first:
+            self._first.setdefault(savepoint.parent, self._first.pop(savepoint))
+        for instance, name, value in self._snapshots.entries(numbers):
+            state = instance_state(instance)
+            if state.expired:
+                self._wholly_expired.add(state)
+            if name not in vars(instance) or name in self._lent.get(state, ()):
+                _set(instance, name, value)
+                self._lent.setdefault(state, set()).add(name)
+
+    def end(self, session: Session, transaction: SessionTransaction) -> None:
+        """Expires the lent values again, and forgets the snapshots of a savepoint that was not released."""
+        for state, names in self._lent.items():
+            if (instance := state.object) is not None and instance in session:
+                session.expire(instance, names)
+                # Restore this flag, or `Session.get` would return the object without loading it.
+                state.expired |= state in self._wholly_expired
+        self._lent, self._wholly_expired = {}, set()
+        if transaction in self._first:
+            del self._snapshots.taken[self._first.pop(transaction) :]
+            self._next_to_lend = min(self._next_to_lend, len(self._snapshots.taken))
