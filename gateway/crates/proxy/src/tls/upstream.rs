@@ -8,7 +8,7 @@ use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::ServerCertVerifier;
 use rustls::pki_types::ServerName;
 use rustls::sign::SingleCertAndKey;
-use rustls::{CertificateError, ClientConfig, Error};
+use rustls::{CertificateError, ClientConfig, Error, NamedGroup};
 use rustls_platform_verifier::Verifier;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsConnector;
@@ -74,7 +74,11 @@ impl fmt::Debug for UpstreamTls {
 }
 
 fn client_config(files: &PemFiles) -> Result<ClientConfig, TlsDiagnostic> {
-    let builder = ClientConfig::builder_with_provider(provider())
+    // Offer P-384 last. A server without post-quantum key exchange would otherwise choose it, and OpenSSL 3.0 then needs
+    // several milliseconds for each handshake, which with uvicorn means for each keyed request.
+    let mut crypto = Arc::unwrap_or_clone(provider());
+    crypto.kx_groups.sort_by_key(|group| group.name() == NamedGroup::secp384r1);
+    let builder = ClientConfig::builder_with_provider(Arc::new(crypto))
         .with_safe_default_protocol_versions()
         .expect("the provider supports TLS 1.2 and 1.3")
         .dangerous() // Only standard verifiers are used.
