@@ -91,10 +91,26 @@ impl IdleConnections {
         }
     }
 
-    /// Takes a connection that the request may use.
-    pub(super) fn take(&self, is_keyed: bool) -> Option<Sender> {
-        let used = if is_keyed { None } else { self.unkeyed.take() };
-        used.or_else(|| self.any.take())
+    /// Takes a connection that the request may use. If there is none, waits for a spare that is still connecting.
+    ///
+    /// If the request opened its own connection instead, there could be twice as many connections as requests. uvicorn
+    /// counts them all against `--limit-concurrency`, and the requests that it rejects have unknown outcomes.
+    pub(super) async fn take(&self, is_keyed: bool, deadline: Instant) -> Option<Sender> {
+        if !is_keyed && let Some(sender) = self.unkeyed.take() {
+            return Some(sender);
+        }
+        let spare = {
+            // Hold this lock from the start, or a spare could join the pool between the two looks.
+            let mut opening = self.opening.lock();
+            if let Some(sender) = self.any.take() {
+                return Some(sender);
+            }
+            opening.unreserved = opening.unreserved.checked_sub(1)?;
+            let (waiter, spare) = oneshot::channel();
+            opening.waiters.push_back(waiter);
+            spare
+        };
+        Box::pin(timeout_at(deadline, spare)).await.ok()?.ok()
     }
 
     /// Takes back a connection whose response has been read.
@@ -111,35 +127,20 @@ impl IdleConnections {
         }
     }
 
-    /// Waits for a spare that is still connecting. Returns `None` if there is none, or if it fails to connect.
-    ///
-    /// If the request opened its own connection instead, there could be twice as many connections as requests. uvicorn
-    /// counts them all against `--limit-concurrency`, and the requests that it rejects have unknown outcomes.
-    pub(super) async fn wait_for_spare(&self, deadline: Instant) -> Option<Sender> {
-        let spare = {
-            let mut opening = self.opening.lock();
-            opening.unreserved = opening.unreserved.checked_sub(1)?;
-            let (waiter, spare) = oneshot::channel();
-            opening.waiters.push_back(waiter);
-            spare
-        };
-        timeout_at(deadline, spare).await.ok()?.ok()
-    }
-
     /// Opens a connection for a later request, so that the server has time to accept it. A restart discards a connection
     /// that is not yet accepted, and leaves its request's outcome unknown.
     fn open_spare(self: &Arc<Self>) {
         self.opening.lock().unreserved += 1;
         let this = Arc::clone(self);
         self.tasks.spawn(async move {
-            let result = this.connector.connect(Instant::now() + this.connect_timeout, HttpVersion::Http1).await;
+            let spare = this.connect().await;
             let mut opening = this.opening.lock();
             let waiter = opening.waiters.pop_front();
             if waiter.is_none() {
                 opening.unreserved -= 1;
             }
             // Ignore a failure. The next request then connects by itself, and reports the error.
-            let Ok(NewConnection::Http1(spare)) = result else { return };
+            let Some(spare) = spare else { return };
             let unwanted = match waiter {
                 Some(waiter) => waiter.send(spare).err(),
                 None => Some(spare),
@@ -148,5 +149,13 @@ impl IdleConnections {
                 this.any.put(spare);
             }
         });
+    }
+
+    /// Opens a connection, and waits until hyper can send on it. A pool would skip it before then.
+    async fn connect(&self) -> Option<Sender> {
+        let connection = self.connector.connect(Instant::now() + self.connect_timeout, HttpVersion::Http1).await;
+        let Ok(NewConnection::Http1(mut sender)) = connection else { return None };
+        sender.requests.ready().await.ok()?;
+        Some(sender)
     }
 }

@@ -118,36 +118,28 @@ impl Transport {
         }
     }
 
-    /// Returns whether a request may use one of the idle HTTP/1.1 connections.
-    fn allows_idle(&self, allowed_versions: HttpVersion) -> bool {
-        match allowed_versions {
+    /// Takes an idle HTTP/1.1 connection if that version is allowed. `deadline` limits the wait for a spare.
+    pub(super) async fn take_idle(
+        &self,
+        allowed_versions: HttpVersion,
+        is_keyed: bool,
+        deadline: Instant,
+    ) -> Option<ReadyConnection> {
+        let is_allowed = match allowed_versions {
             // The pool may hold connections that were opened without offering HTTP/2, which gRPC needs.
             HttpVersion::Auto => self.negotiated_http1.load(Ordering::Relaxed) || !self.is_tls,
             version => version == HttpVersion::Http1,
-        }
+        };
+        if is_allowed { self.http1_idle.take(is_keyed, deadline).await.map(ReadyConnection::Http1) } else { None }
     }
 
-    /// Takes an idle HTTP/1.1 connection if that version is allowed.
-    pub(super) fn take_idle(&self, allowed_versions: HttpVersion, is_keyed: bool) -> Option<ReadyConnection> {
-        if self.allows_idle(allowed_versions) {
-            self.http1_idle.take(is_keyed).map(ReadyConnection::Http1)
-        } else {
-            None
-        }
-    }
-
-    /// Waits for a spare connection, reserves an HTTP/2 stream or opens a connection.
+    /// Reserves an HTTP/2 stream or opens a connection.
     pub(super) async fn acquire(
         &self,
         allowed_versions: HttpVersion,
         attempt: Option<&Attempt>,
         deadline: Instant,
     ) -> Result<ReadyConnection, NotExecuted> {
-        if self.allows_idle(allowed_versions)
-            && let Some(spare) = self.http1_idle.wait_for_spare(deadline).await
-        {
-            return Ok(ReadyConnection::Http1(spare));
-        }
         let pool = if attempt.is_some() { &self.http2_keyed_pool } else { &self.http2_unkeyed_pool };
         loop {
             if allowed_versions == HttpVersion::Http1 {

@@ -91,7 +91,7 @@ async fn no_spare_follows_an_announced_close_or_meets_a_disabled_pool() {
         });
         body_of(fixture.send_keyed()).await.unwrap();
         let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
-        let spare = fixture.transport().http1_idle.wait_for_spare(deadline).await;
+        let spare = fixture.transport().http1_idle.take(true, deadline).await;
         assert_eq!(spare.is_some(), has_spare, "{response} {idle_seconds}");
     }
 }
