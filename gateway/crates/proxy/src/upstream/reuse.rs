@@ -47,7 +47,7 @@ impl Reuse {
         if !is_keyed {
             return Some(Self::Unkeyed);
         }
-        sender.socket.reset_after_close();
+        sender.socket.reset_after_shutdown();
         // Open no spare if uvicorn closes the connection itself. It may be shedding load, and would count the spare
         // against its limit.
         (!headers::has_token(head, CONNECTION, "close")).then_some(Self::Replace)

@@ -20,7 +20,7 @@ const CLOSE_CHECK_BYTES: usize = 256;
 pub(super) struct SocketControl {
     checks_for_close: AtomicBool,
     resets_on_close: AtomicBool,
-    resets_after_close: AtomicBool,
+    resets_after_shutdown: AtomicBool,
 }
 
 impl SocketControl {
@@ -46,8 +46,8 @@ impl SocketControl {
     ///
     /// Before 0.59, uvicorn keeps the memory of a connection that ends with only a reset until its keep-alive timeout.
     /// The price is that the port still enters `TIME_WAIT` if the peer closes its side before the reset is sent.
-    pub(super) fn reset_after_close(&self) {
-        self.resets_after_close.store(true, Ordering::Relaxed);
+    pub(super) fn reset_after_shutdown(&self) {
+        self.resets_after_shutdown.store(true, Ordering::Relaxed);
     }
 }
 
@@ -137,7 +137,7 @@ impl<S: AsyncWrite + AsFd + Unpin> AsyncWrite for Socket<S> {
             // still enter `TIME_WAIT`.
             return Poll::Ready(Ok(set_socket_linger(&self.stream, Some(Duration::ZERO))?));
         }
-        if self.control.resets_after_close.load(Ordering::Relaxed) {
+        if self.control.resets_after_shutdown.load(Ordering::Relaxed) {
             set_socket_linger(&self.stream, Some(Duration::ZERO))?;
         }
         Pin::new(&mut self.stream).poll_shutdown(cx)
