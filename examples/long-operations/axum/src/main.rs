@@ -7,15 +7,18 @@ mod worker;
 
 use std::env;
 use std::error::Error;
+use std::time::Duration;
 
 use oncekey::Once;
 use sqlx::PgPool;
+use sqlx::postgres::PgPoolOptions;
 use tokio::net::TcpListener;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_max_level(tracing::Level::WARN).init();
-    let pool = PgPool::connect(&env::var("DATABASE_URL").map_err(|_| "set DATABASE_URL")?).await?;
+    let url = env::var("DATABASE_URL").map_err(|_| "set DATABASE_URL")?;
+    let pool = PgPoolOptions::new().acquire_timeout(Duration::from_secs(5)).connect(&url).await?;
     match env::args().nth(1).as_deref() {
         Some("serve") => serve(pool).await,
         Some("work") => worker::work(&pool).await,
