@@ -152,10 +152,17 @@ def test_savepoint_may_drop_its_own_job_once_the_earlier_ones_are_sent(
 
 
 @in_each_caller
-def test_savepoint_may_undo_a_helper_together_with_its_job(shop: Shop, caller: str) -> None:
+@pytest.mark.parametrize("dropping_event", ["after_rollback", "after_soft_rollback"])
+@pytest.mark.parametrize("has_inner_savepoint", [False, True])
+def test_savepoint_may_undo_a_helper_together_with_its_job(
+    shop: Shop, caller: str, dropping_event: str, has_inner_savepoint: bool
+) -> None:
     def work(db: Session) -> None:
-        queues.append(send_jobs_after_commit(db, "after_rollback"))
+        queues.append(send_jobs_after_commit(db, None))
+        event.listen(db, dropping_event, lambda db, *_: drop_jobs(db))
         with suppress(LookupError), db.begin_nested():
+            if has_inner_savepoint:
+                db.begin_nested()
             place(db, 1)
             raise LookupError
         place(db, 2)
@@ -163,6 +170,20 @@ def test_savepoint_may_undo_a_helper_together_with_its_job(shop: Shop, caller: s
     queues: list[list[int]] = []
     shop.run_in(caller, work)
     assert (shop.orders(), queues) == ([2], [[2]])
+
+
+@in_each_caller
+def test_savepoint_may_not_drop_the_job_of_a_released_one(shop: Shop, caller: str) -> None:
+    def work(db: Session) -> None:
+        event.listen(db, "after_commit", lambda _: None if db.in_nested_transaction() else drop_jobs(db))
+        event.listen(db, "after_rollback", drop_jobs)
+        with db.begin_nested():
+            place(db, 1)
+        db.begin_nested().rollback()
+
+    with pytest.raises(TransactionError, match="jobs"):
+        shop.run_in(caller, work)
+    assert shop.orders() == []
 
 
 def assert_fails_only_with_oncekey(shop: Shop, units: Any, service: Work, sent: list[int]) -> None:

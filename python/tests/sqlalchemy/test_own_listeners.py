@@ -160,6 +160,18 @@ def test_before_commit_runs_again_after_a_failed_commit(sync_shop: Shop, failure
     assert sync_shop.orders() == [2, 102]
 
 
+def test_before_commit_sees_what_an_overridden_commit_adds(sync_shop: Shop) -> None:
+    class AuditedSession(Session):
+        def commit(self) -> None:
+            self.add(Order(id=2))
+            super().commit()
+
+    with AuditedSession(sync_shop.engine) as db:
+        event.listen(db, "before_commit", add_outbox_rows)
+        oncekey.once(db, lambda _: db.add(Order(id=1)), scope="a", key="b")
+    assert sync_shop.orders() == [1, 2, 101, 102]
+
+
 def test_after_commit_may_add_a_before_commit_listener(sync_shop: Shop) -> None:
     with sync_shop.sessions() as db:
         event.listen(db, "before_commit", lambda _: None)
@@ -242,6 +254,22 @@ def test_after_commit_reads_its_row_when_a_savepoint_is_released(shop: Shop, cal
     seen: list[int] = []
     shop.run_in(caller, work)
     assert seen == [1000, 1000]
+
+
+def test_released_savepoint_leaves_no_old_value_on_an_expunged_object(shop: Shop) -> None:
+    def handler(db: Session) -> None:
+        wallet = db.get_one(Wallet, 1)
+        event.listen(db, "after_commit", lambda _: None)
+        commit_or_flush(db)
+        db.expunge(wallet)
+        with db.begin_nested():
+            db.execute(text("UPDATE wallets SET balance = 700"))
+        db.add(wallet)
+        wallet.balance -= 10
+        commit_or_flush(db)
+
+    shop.run_in("route", handler)
+    assert shop.balance() == 690
 
 
 def test_after_commit_forgets_a_released_savepoint_whose_parent_is_undone(shop: Shop) -> None:

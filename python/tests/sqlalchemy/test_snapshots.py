@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 from fastapi import Depends, Response
-from sqlalchemy import ForeignKey, event
+from sqlalchemy import JSON, ForeignKey, event, inspect
+from sqlalchemy.ext.mutable import MutableDict
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, attribute_keyed_dict, mapped_column, relationship
 from sqlalchemy.orm.collections import collection
 
@@ -115,6 +116,43 @@ def test_listener_reads_related_objects_that_the_application_has_dropped(
     seen: list[object] = []
     shop.run_in("route", work)
     assert seen == ([(5, 1), (6, 1)] if is_joined else [(6, 1)])
+
+
+@own_and_joined
+def test_related_object_keeps_its_unmapped_attributes(shop: Shop, units: Any, is_joined: bool) -> None:
+    wallet_class, order_class = map_classes()
+
+    def work(own: Session) -> None:
+        with units() if is_joined else nullcontext(own) as db:
+            db.add(order := order_class(id=1, wallet=wallet_class(id=2, balance=5)))
+            order.wallet.token = "secret"
+            event.listen(db, "after_commit", lambda _: seen.append(order.wallet.token))
+            commit_or_flush(db)
+            gc.collect()
+
+    seen: list[str] = []
+    shop.run_in("route", work)
+    assert seen == ["secret"]
+
+
+def test_related_object_still_tracks_changes_in_place(shop: Shop, units: Any) -> None:
+    shop.database.execute("ALTER TABLE wallets ADD COLUMN notes json")
+    wallet_class, order_class = map_classes()
+    wallet_class.notes = mapped_column(MutableDict.as_mutable(JSON))
+
+    def change_notes(order: Any) -> None:
+        order.wallet.notes["is_sent"] = True
+        seen.append(inspect(order.wallet).modified)
+
+    def work(_: Session) -> None:
+        with units() as db:
+            db.add(order := order_class(id=1, wallet=wallet_class(id=2, balance=5, notes={})))
+            commit_or_flush(db, then=lambda: change_notes(order))
+            gc.collect()
+
+    seen: list[bool] = []
+    shop.run_in("route", work)
+    assert seen == [True]
 
 
 @in_each_caller

@@ -39,13 +39,15 @@ def skipping_before_commit(session: Session) -> Iterator[None]:
     dispatch: Any = session.dispatch
     listeners = dispatch.before_commit
 
-    def put_back(_: Session) -> None:
-        if dispatch.before_commit is put_back:
-            dispatch.before_commit = listeners
+    def skip(_: Session) -> None:
+        dispatch.before_commit = listeners
+        if needs_flush(session):  # A subclass's `commit` has changed an object, which the listeners have yet to see.
+            listeners(session)
 
     if before_commit_listeners(session):
-        dispatch.before_commit = put_back
+        dispatch.before_commit = skip
     try:
         yield
     finally:
-        put_back(session)
+        if dispatch.before_commit is skip:
+            dispatch.before_commit = listeners

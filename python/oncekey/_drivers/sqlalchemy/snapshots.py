@@ -1,7 +1,8 @@
 """Keeps the values that objects had at `commit_or_flush`, for the code that waits for oncekey's commit.
 
-A snapshot keeps no object alive. Each object would otherwise stay in its session's identity map, which every commit
-goes through, and a loop of commits would take quadratic time.
+A snapshot keeps an object alive only if another object refers to it, and a copy could not replace it. Each object would
+otherwise stay in its session's identity map, which every commit goes through, and a loop of commits would take
+quadratic time.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -11,6 +12,7 @@ from operator import is_
 from typing import Any
 from weakref import WeakKeyDictionary, WeakValueDictionary, ref
 
+from sqlalchemy.ext.mutable import MutableBase
 from sqlalchemy.orm import InstanceState, Session, SessionTransaction, make_transient_to_detached, object_session
 from sqlalchemy.orm.attributes import instance_state, set_committed_value
 
@@ -24,8 +26,7 @@ class _Row:
         state = instance_state(instance)
         self._mapper, self._primary_key = state.mapper, state.identity or ()
         self.original = ref(instance)
-        # Keep a related object that is in no session. No snapshot has its values, and no commit goes through it.
-        self._stand_in = None if state.persistent else instance
+        self.stand_in: object = None  # The original if the row keeps it alive, or else its copy.
         # The columns and the relationships in each snapshot, by its number. The latter hold rows instead of objects.
         self.values: dict[int, tuple[dict[str, object], dict[str, object]]] = {}
 
@@ -33,12 +34,12 @@ class _Row:
         """Returns the row's object, or a detached copy if the application has dropped that object."""
         if (original := self.original()) is not None:
             return original
-        if self._stand_in is None:
-            self._stand_in = self._mapper.class_manager.new_instance()
+        if self.stand_in is None:
+            self.stand_in = self._mapper.class_manager.new_instance()
             for column, value in zip(self._mapper.primary_key, self._primary_key, strict=True):
-                set_committed_value(self._stand_in, self._mapper.get_property_by_column(column).key, value)
-            make_transient_to_detached(self._stand_in)
-        return self._stand_in
+                set_committed_value(self.stand_in, self._mapper.get_property_by_column(column).key, value)
+            make_transient_to_detached(self.stand_in)
+        return self.stand_in
 
 
 class _Snapshots:
@@ -80,7 +81,12 @@ class _Snapshots:
 
     def _row_of_related(self, instance: object) -> _Row:
         row = self._related[instance_state(instance).identity_key] = self._row_of(instance)
+        if not _can_be_copied(instance):
+            row.stand_in = instance
         return row
+
+    def is_original(self, instance: object) -> bool:
+        return instance_state(instance) in self._by_object
 
     def entries(self, numbers: Iterable[int]) -> Iterator[tuple[object, str, object]]:
         """Yields the (object, attribute name, value) entries of some snapshots."""
@@ -95,6 +101,18 @@ class _Snapshots:
                 _, relationships = row.values[number]
                 for name, value in _map_related(_Row.instance, relationships).items():
                     yield row.instance(), name, value
+
+
+def _can_be_copied(instance: object) -> bool:
+    """Returns whether a copy from the snapshots would behave as `instance` does.
+
+    Snapshots have only the mapped attributes of objects in the session. A mutable value reports its changes only to
+    the object that has loaded it.
+    """
+    state = instance_state(instance)
+    values = {name: value for name, value in vars(instance).items() if value is not state}
+    is_mapped = values.keys() <= state.manager.keys()
+    return state.persistent and is_mapped and not any(isinstance(value, MutableBase) for value in values.values())
 
 
 def _map_related(function: Callable[[Any], object], relationships: dict[str, object]) -> dict[str, object]:
@@ -182,6 +200,8 @@ class ExpiredValues:
         if savepoint is not None and savepoint in self._first:
             self._first.setdefault(savepoint.parent, self._first.pop(savepoint))
         for instance, name, value in self._snapshots.entries(numbers):
+            if savepoint is not None and self._snapshots.is_original(instance) and instance not in session:
+                continue  # `end` could not expire this object again, and the handler would go on with old values.
             state = instance_state(instance)
             if state.expired:
                 self._wholly_expired.add(state)
