@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use rustls::crypto::aws_lc_rs::kx_group::{SECP384R1, X25519};
-use rustls::crypto::{CryptoProvider, aws_lc_rs};
-use rustls::{ProtocolVersion, ServerConfig};
+use rustls::server::Acceptor;
+use rustls::{NamedGroup, ProtocolVersion};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 
 use super::*;
 
@@ -52,20 +51,14 @@ async fn configurations_need_no_default_provider() {
 }
 
 #[tokio::test]
-async fn upstream_gets_p384_only_if_it_has_nothing_faster() {
-    let files = TlsFiles::new();
-    let (listener, _) = ListenerTls::load(&files.listener()).unwrap();
-    let certificate = Arc::clone(&listener.0.current().cert_resolver);
-    for (kx_groups, expected) in [(vec![SECP384R1, X25519], X25519), (vec![SECP384R1], SECP384R1)] {
-        let provider = CryptoProvider { kx_groups, ..aws_lc_rs::default_provider() };
-        let config = ServerConfig::builder_with_provider(Arc::new(provider)).with_safe_default_protocol_versions();
-        let config = config.unwrap().with_no_client_auth().with_cert_resolver(Arc::clone(&certificate));
-        let (upstream, _) = UpstreamTls::load(&files.upstream()).unwrap();
-        let (client, server) = connected_sockets().await;
-        let accept = TlsAcceptor::from(Arc::new(config)).accept(server);
-        let (client, _server) = tokio::join!(upstream.connect(client, "localhost", &[b"http/1.1"]), accept);
-        assert_eq!(client.unwrap().get_ref().1.negotiated_key_exchange_group().unwrap().name(), expected.name());
-    }
+async fn upstream_is_offered_p384_last() {
+    let (upstream, _) = UpstreamTls::load(&TlsFiles::new().upstream()).unwrap();
+    let (client, server) = connected_sockets().await;
+    let (_, groups) = tokio::join!(upstream.connect(client, "localhost", &[b"http/1.1"]), async {
+        let handshake = LazyConfigAcceptor::new(Acceptor::default(), server).await.unwrap();
+        handshake.client_hello().named_groups().unwrap().to_vec()
+    });
+    assert!(groups.contains(&NamedGroup::X25519) && groups.last() == Some(&NamedGroup::secp384r1), "{groups:?}");
 }
 
 #[tokio::test]
