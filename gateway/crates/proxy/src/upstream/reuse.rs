@@ -105,12 +105,24 @@ impl IdleConnections {
             if let Some(sender) = self.any.take() {
                 return Some(sender);
             }
-            opening.unreserved = opening.unreserved.checked_sub(1)?;
+            if opening.unreserved == 0 {
+                self.make_room();
+                return None;
+            }
+            opening.unreserved -= 1;
             let (waiter, spare) = oneshot::channel();
             opening.waiters.push_back(waiter);
             spare
         };
         Box::pin(timeout_at(deadline, spare)).await.ok()?.ok()
+    }
+
+    /// Closes a connection that only unkeyed requests may use, because a keyed request is about to open a new one. After
+    /// a burst of reads, uvicorn would otherwise count both against its limit.
+    fn make_room(&self) {
+        if let Some(sender) = self.unkeyed.take() {
+            sender.socket.reset_after_shutdown();
+        }
     }
 
     /// Takes back a connection whose response has been read.

@@ -18,10 +18,10 @@ async fn count_earlier_requests(name: &'static str) -> (SocketAddr, Arc<AtomicUs
 
 #[tokio::test]
 async fn keyed_request_follows_no_other_request_only_on_uvicorn() {
-    for (name, expected) in [("uvicorn", "010203"), ("gunicorn", "012345")] {
+    for (name, expected) in [("uvicorn", "010010"), ("gunicorn", "012345")] {
         let fixture = Fixture::new(count_earlier_requests(name).await.0);
         let mut answers = Vec::new();
-        for is_keyed in [false, false, true, false, true, false] {
+        for is_keyed in [false, false, true, false, false, true] {
             let response =
                 if is_keyed { fixture.send_keyed().await } else { fixture.send(bodyless_request(Method::GET)).await };
             answers.extend(read_body(response.unwrap()).await.unwrap());
@@ -67,6 +67,20 @@ async fn request_waits_for_a_spare_that_is_still_connecting() {
     }
     assert_eq!(body_of(fixture.send(bodyless_request(Method::GET))).await.unwrap(), "0");
     assert_eq!(connections.load(Ordering::Relaxed), 21);
+}
+
+#[tokio::test]
+async fn keyed_request_closes_an_idle_connection_that_it_may_not_use() {
+    let (fixture, listener) =
+        Fixture::scripted_with(HttpVersion::Auto, |options| options.idle_timeout = Duration::from_hours(1));
+    let read = fixture.start(bodyless_request(Method::GET));
+    let mut peer = listener.accept().await;
+    peer.read_message().await;
+    peer.send(OK).await;
+    assert_eq!(body_of(read).await.unwrap(), "ok");
+    let _order = fixture.start_keyed().await;
+    let _own_connection = listener.accept().await;
+    assert_eq!(peer.read_to_end().await.unwrap(), b"");
 }
 
 #[tokio::test]
