@@ -23,6 +23,7 @@ from psycopg.conninfo import conninfo_to_dict
 options = conninfo_to_dict(os.environ["DATABASE_URL"])
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
 problem = os.environ["PROBLEM"]
+needs_duplicate = problem in ("in-progress", "overloaded")
 settings.configure(
     ROOT_URLCONF=__name__,
     SECRET_KEY="test",
@@ -30,7 +31,7 @@ settings.configure(
     ADMINS=["admin@shop.example"] if django.VERSION >= (6, 0) else [("Admin", "admin@shop.example")],
     EMAIL_BACKEND="django.core.mail.backends.locmem.EmailBackend",
     INSTALLED_APPS=["oncekey.django"],
-    MIDDLEWARE=["oncekey.django.IdempotencyMiddleware"],
+    MIDDLEWARE=["__main__.reformat_errors", "oncekey.django.IdempotencyMiddleware"],
     DATABASES={"default": database},
     ONCEKEY={"DUPLICATE_WAIT": timedelta(seconds=problem == "overloaded"), "MAX_WAITERS_PER_KEY": 0},
 )
@@ -38,22 +39,33 @@ django.setup()
 from oncekey.django import idempotent
 
 mail.outbox, levels, responses = [], [], []
-logging.getLogger("django.request").addFilter(lambda record: levels.append(record.levelname) or True)
+handler = logging.Handler()
+handler.emit = lambda record: levels.append(record.levelname)
+logging.getLogger("django.request").addHandler(handler)
 
-def post():
+def reformat_errors(get_response):
+    def middleware(request):
+        response = get_response(request)
+        if "Oncekey-Problem" in response:
+            return HttpResponse(response["Oncekey-Problem"], status=response.status_code)
+        return response
+
+    return middleware
+
+def post(interface):
     arguments = {"path": "/", "data": {"card": "4242"}, "headers": {"Idempotency-Key": "key"}}
-    is_async = os.environ["INTERFACE"] == "asgi"
+    is_async = interface == "asgi"
     responses.append(asyncio.run(AsyncClient().post(**arguments)) if is_async else Client().post(**arguments))
 
 @idempotent(scope=lambda request: "alice", mode="transactional")
 def view(request):
-    if problem in ("in-progress", "overloaded"):
-        ThreadPoolExecutor().submit(post).result()
+    if needs_duplicate:
+        ThreadPoolExecutor().submit(post, os.environ["INTERFACE"]).result()
     return HttpResponse()
 
 urlpatterns = [path("", view)]
-post()
-found = responses[0].status_code, responses[0].get("Oncekey-Problem"), levels, len(mail.outbox)
+post("wsgi" if needs_duplicate else os.environ["INTERFACE"])
+found = responses[0].status_code, responses[0].content.decode(), levels, len(mail.outbox)
 expected = (503, problem, ["ERROR"], 1) if problem == "store-unavailable" else (503, problem, ["WARNING"], 0)
 assert found == expected, found
 """
