@@ -99,6 +99,8 @@ struct Explanation<'a> {
     identity: Option<Identity>,
     /// The raw key of a request that was rejected before its identity was known.
     sent_key: Option<String>,
+    /// Why the key of a webhook that passes through cannot be read.
+    key_error: Option<String>,
     /// The problem that the gateway would reject the request with.
     problem: Option<Problem>,
 }
@@ -106,10 +108,15 @@ struct Explanation<'a> {
 impl<'a> Explanation<'a> {
     fn new(request: ParsedRequest, routes: &'a Routes, namespace: &Namespace) -> Self {
         let ParsedRequest { head, body, rejection, .. } = request;
-        let mut explanation = Self { head, body, route: None, identity: None, sent_key: None, problem: None };
+        let mut explanation =
+            Self { head, body, route: None, identity: None, sent_key: None, key_error: None, problem: None };
         match routes.inspect(&explanation.head, explanation.body.as_deref().unwrap_or_default(), namespace) {
             Inspection::Unprotected => {}
             Inspection::NoKey(route) => explanation.route = Some(route),
+            Inspection::UnreadableKey(route, problem) => {
+                explanation.route = Some(route);
+                explanation.key_error = Some(problem.detail);
+            }
             Inspection::Rejected(route, problem, key) => {
                 explanation.route = Some(route);
                 explanation.problem = Some(problem);

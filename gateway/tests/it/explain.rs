@@ -166,6 +166,16 @@ fn reports_same_problems_as_gateway() {
 }
 
 #[test]
+fn says_why_a_webhook_passes_without_its_key() {
+    let directory = tempfile::tempdir().expect("create temp dir");
+    let config = directory.path().join("oncekey.toml");
+    std::fs::write(&config, "profile = 'webhook'").expect("write file");
+    let output = explain(&[&ORDER.replace("\"k-1\"", "\"k-1")], &["--config", &config.display().to_string()]);
+    let text = stdout(&output);
+    assert!(output.status.success() && text.contains("none (passed through)\nunreadable "), "{output:?}");
+}
+
+#[test]
 fn uses_configured_route_and_recipe() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let config = directory.path().join("oncekey.toml");

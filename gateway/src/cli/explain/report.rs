@@ -26,6 +26,9 @@ struct RequestView {
     /// The matching route pattern, if any.
     route: Option<String>,
     key: Option<String>,
+    /// Why the key of a webhook that passes through cannot be read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_error: Option<String>,
     scope: Option<String>,
     scope_source: Option<String>,
     operation_id: Option<String>,
@@ -112,6 +115,7 @@ impl RequestView {
         Self {
             route: request.route.map(|route| route.name().to_owned()),
             key: request.key(),
+            key_error: request.key_error.clone(),
             scope: identity.map(|identity| identity.scope().value().to_owned()),
             scope_source: identity.map(|identity| identity.scope().source().to_owned()),
             operation_id: identity.map(|identity| identity.id().to_string()),
@@ -149,9 +153,12 @@ impl RequestView {
         if let (Some(scope), Some(source)) = (&self.scope, &self.scope_source) {
             line("scope", &format!("{scope} ({source})"));
         }
-        for (name, value) in
-            [("operation", &self.operation_id), ("recipe", &self.recipe), ("fingerprint", &self.fingerprint)]
-        {
+        for (name, value) in [
+            ("unreadable", &self.key_error),
+            ("operation", &self.operation_id),
+            ("recipe", &self.recipe),
+            ("fingerprint", &self.fingerprint),
+        ] {
             if let Some(value) = value {
                 line(name, value);
             }

@@ -170,7 +170,7 @@ async fn webhook_with_an_unreadable_key_is_forwarded_unless_the_key_is_required(
         assert_eq!(harness.runs(), 2);
         let routes = Routes::new(vec![route.clone()]).unwrap();
         let inspection = routes.inspect(&request().into_parts().0, body.as_bytes(), &<_>::default());
-        assert_matches!(inspection, Inspection::NoKey(_));
+        assert_matches!(inspection, Inspection::UnreadableKey(..));
 
         let harness = Setup::with_route(route.require_key()).start(Upstream::counting()).await;
         assert_eq!(problem(&harness.send(request()).await), Some("key-invalid"), "{sources:?} {body}");
