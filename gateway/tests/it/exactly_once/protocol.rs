@@ -328,7 +328,7 @@ async fn poll_ends_the_attempt_of_a_dead_gateway() {
     // Once a poll has said `not-committed`, the attempt cannot commit. A repeated request can.
     assert_problem(&poll(0).await, 503, "not-committed");
     assert!(!fixture.try_complete("lost", 1).await);
-    assert_problem(&peer.send(&request("lost")).await, 503, "in-progress");
+    assert_problem(&peer.send(&request("lost")).await, 202, "in-progress");
     assert!(fixture.try_complete("lost", 2).await);
     assert_committed(&poll(0).await);
 
