@@ -24,7 +24,7 @@ def note_problem(request: HttpRequest, response: HttpResponse) -> None:
 
 def _lower_level(record: logging.LogRecord) -> bool:
     is_routine = getattr(getattr(record, "request", None), _IS_ROUTINE, False)
-    if not is_routine or getattr(record, "status_code", None) != 503:
+    if not is_routine or record.exc_info or getattr(record, "status_code", None) != 503:
         return True
     record.levelno, record.levelname = logging.WARNING, "WARNING"
     return _request_logger.isEnabledFor(logging.WARNING)
