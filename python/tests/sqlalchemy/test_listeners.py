@@ -172,14 +172,27 @@ def test_savepoint_may_undo_a_helper_together_with_its_job(
     assert (shop.orders(), queues) == ([2], [[2]])
 
 
+def place_in_a_released_savepoint(db: Session) -> None:
+    with db.begin_nested():
+        place(db, 1)
+    db.begin_nested().rollback()
+
+
+def queue_before_an_undone_helper(db: Session) -> None:
+    db.add(Order(id=1))
+    queue(db, 1)
+    with suppress(LookupError), db.begin_nested():
+        place(db, 2)
+        raise LookupError
+
+
 @in_each_caller
-def test_savepoint_may_not_drop_the_job_of_a_released_one(shop: Shop, caller: str) -> None:
+@pytest.mark.parametrize("service", [place_in_a_released_savepoint, queue_before_an_undone_helper])
+def test_savepoint_may_not_drop_a_job_whose_row_stays(shop: Shop, caller: str, service: Work) -> None:
     def work(db: Session) -> None:
         event.listen(db, "after_commit", lambda _: None if db.in_nested_transaction() else drop_jobs(db))
         event.listen(db, "after_rollback", drop_jobs)
-        with db.begin_nested():
-            place(db, 1)
-        db.begin_nested().rollback()
+        service(db)
 
     with pytest.raises(TransactionError, match="jobs"):
         shop.run_in(caller, work)
