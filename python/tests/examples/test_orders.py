@@ -40,13 +40,14 @@ class Shop:
         return self.server.client.post(path, json=order, headers={"X-Account-Id": "alice", "Idempotency-Key": key})
 
     def place(self, key: str) -> httpx.Response:
-        """Retries as a client would. An at-most-once route's 409 and 500 can last, so they are returned."""
-        temporary = (503,) if self.mode == "at-most-once" else (409, 500, 503)
+        """Retries as a client would. An at-most-once route's `in-progress` and 500 can last, so they are returned."""
+        temporary = (503,) if self.mode == "at-most-once" else (500, 503)
         deadline = time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             with suppress(httpx.TransportError):
                 response = self.post(key)
-                if response.status_code not in temporary:
+                is_held = self.mode == "at-most-once" and response.headers.get("Oncekey-Problem") == "in-progress"
+                if is_held or response.status_code not in temporary:
                     self.responses[key].append(response)
                     return response
             time.sleep(0.02)
