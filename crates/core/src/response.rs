@@ -210,7 +210,7 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
 }
 
 /// Headers that an operator's response may have only once. Given two values, clients choose different ones or reject
-/// the response.
+/// the response. The SQL function `oncekey.resolve` has the same list.
 #[doc(hidden)]
 pub const SINGLE_VALUED_HEADERS: [&str; 12] = [
     "Access-Control-Allow-Credentials",

@@ -17,8 +17,9 @@ CREATE OR REPLACE VIEW oncekey.oncekey_schema AS
 """
 
 installer = _core.install_statement("oncekey").replace("cannot commit until", "must wait until")
-installer = re.sub(rf"((?:installed|oldest_supported) [<>=]+) {CURRENT}\b", rf"\1 {NEXT}", installer)
-installer = re.sub(r"PERFORM set_config\('lock_timeout'.*", lambda line: line[0] + UPGRADE, installer, count=1)
+# Raise the version in each of the installer's comparisons, except those that guard the earlier upgrades.
+installer = re.sub(rf"(?<!\nIF )((?:installed|oldest_supported) [<>=]+) {CURRENT}\b", rf"\1 {NEXT}", installer)
+installer = installer.replace("-- === common.sql", f"{UPGRADE}-- === common.sql")
 _core.SCHEMA_VERSION, _core.install_statement = NEXT, lambda schema: installer
 
 del sys.argv[0]

@@ -129,12 +129,13 @@ def test_late_success_changes_neither_a_resolution_nor_a_later_use(route: Route,
     with Attempts(route, "return 201") as attempts:
         attempts.start()
         route.database.pass_time(attempts.key, "30 seconds")
-        resolve = "SELECT oncekey.resolve(id, claim_no, 'failed', 'test', 'test') FROM oncekey.idempotency_keys"
+        resolve = "SELECT oncekey.resolve(id, claim_no, 'completed', 'test', 'test', 409) FROM oncekey.idempotency_keys"
         assert route.database.execute(f"{resolve} WHERE idempotency_key = %s", attempts.key) == [(True,)]
         if is_used_again:
+            route.database.pass_time(attempts.key, "49 hours")
             attempts.start()
         attempts.end_too_late(1)
-        assert route.database.record(attempts.key) == ("processing" if is_used_again else "failed")
+        assert route.database.record(attempts.key) == ("processing" if is_used_again else "completed")
 
 
 def test_waiter_goes_on_where_a_failed_attempt_stopped(route: Route) -> None:

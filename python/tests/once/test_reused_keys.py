@@ -98,7 +98,8 @@ def test_key_that_is_reused_after_a_refund_pays_again(customer: Customer, flow: 
     elif ending == "released":
         assert customer.post(flow, stop="after 409 released") == 409
     else:
-        customer.resolve("failed")
+        customer.resolve("completed", status=409)
+        customer.lose_record("purge")
     customer.undo_everything()
     if bank == "forgets":
         customer.make_bank_forget()

@@ -313,3 +313,13 @@ def test_periodic_task_leaves_a_reused_key_to_an_operator(database: Database, en
     exec(samples(GUIDE, "In Python")[2], names)
     names["complete_paid_orders"](engine)
     assert len(oncekey.list_unknown(engine)) == 1
+
+
+def test_resolve_needs_the_schema_of_this_release(database: Database, engine: Engine) -> None:
+    """Version 1 would resolve a resumable operation as failed."""
+    lose(database, "key")
+    (operation,) = oncekey.list_unknown(engine)
+    database.execute("CREATE OR REPLACE FUNCTION oncekey._schema_version() RETURNS integer RETURN 1")
+    with pytest.raises(oncekey.ConfigurationError, match="missing or outdated; install it"):
+        oncekey.resolve(engine, operation, "failed", reason="checked")
+    assert operators(database) == []

@@ -28,7 +28,7 @@ fn follow_ups() -> Vec<String> {
         resume_call("k", SECOND),
         complete_any_attempt_call("k", FIRST, "late"),
         replace_value_call("k", FIRST, "final"),
-        format!("oncekey.resolve({id}, 1, 'failed', 'no order', 'ada')"),
+        format!("oncekey.resolve({id}, 1, 'completed', 'order exists', 'ada', 201)"),
         format!("oncekey._recipe({id})"),
     ]
 }

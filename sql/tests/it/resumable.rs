@@ -142,9 +142,20 @@ async fn stale_snapshot_never_resumes_a_completed_operation() {
 async fn no_attempt_changes_a_resolved_operation() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
-    for arguments in ["'failed', 'no order', 'ada'", "'completed', 'order exists', 'ada', 201"] {
+    // Version 1 of the schema could also resolve a resumable operation as failed.
+    for state in ["failed", "completed"] {
         let claim = db.lose_resumable("k").await;
-        db.assert(&format!("oncekey.resolve(operation_id, claim_no, {arguments}) FROM oncekey.list_unknown()")).await;
+        db.assert(
+            "oncekey.resolve(operation_id, claim_no, 'completed', 'paid', 'ada', 201) FROM oncekey.list_unknown()",
+        )
+        .await;
+        if state == "failed" {
+            db.execute(&format!(
+                "UPDATE oncekey.idempotency_keys SET state = 'failed', token = uuid_send({FIRST}), \
+                 response_status = NULL, response_head = NULL, response_body = NULL"
+            ))
+            .await;
+        }
         let record = async || db.row("SELECT k::text FROM oncekey.idempotency_keys AS k").await.get::<_, String>(0);
         let resolved = record().await;
 
@@ -154,7 +165,7 @@ async fn no_attempt_changes_a_resolved_operation() {
         }
         db.assert(&abandon_call("k", FIRST)).await;
         db.assert_result(&resume_call("k", SECOND), "in_progress").await;
-        assert_eq!(record().await, resolved, "{arguments}");
+        assert_eq!(record().await, resolved, "{state}");
         db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_abandoned").await;
     }
 }

@@ -1,5 +1,6 @@
 //! Listing, resolving and reporting unknown operations.
 
+use oncekey_core::response::SINGLE_VALUED_HEADERS;
 use tokio_postgres::error::SqlState;
 
 use crate::calls::{
@@ -104,6 +105,39 @@ async fn retry_follows_the_resolution(target: Target) {
 }
 
 #[tokio::test]
+async fn resumable_operation_cannot_become_failed() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.lose_resumable("k").await;
+    // The operation is unknown at first, and has a recorded 5xx after that.
+    for status in [500, 409] {
+        let error = db.client.batch_execute(&format!("SELECT {}", db.resolve_call("k", AS_FAILED).await)).await;
+        let error = error.expect_err("a refusal");
+        assert_eq!(error.code(), Some(&SqlState::INVALID_PARAMETER_VALUE));
+        assert!(format!("{error:?}").contains("is resumable"), "{error:?}");
+        db.assert(&db.resolve_call("k", &format!("'completed', 'refunded', 'ada', {status}")).await).await;
+    }
+    db.assert("count(*) = 2 FROM oncekey.idempotency_audit").await;
+}
+
+#[tokio::test]
+async fn only_a_header_with_a_list_of_values_can_be_repeated() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.lose("k").await;
+    let resolve =
+        async |headers: String| db.resolve_call("k", &format!("'completed', 'paid', 'ada', 201, '{headers}'")).await;
+    for name in SINGLE_VALUED_HEADERS {
+        let other_case = name.to_uppercase();
+        for headers in [format!(r#"{{"{name}": ["a", "a"]}}"#), format!(r#"{{"{name}": "a", "{other_case}": "b"}}"#)] {
+            let error = db.client.batch_execute(&format!("SELECT {}", resolve(headers).await)).await;
+            assert!(format!("{error:?}").contains(&format!("only one {name};")), "{name}: {error:?}");
+        }
+    }
+    db.assert(&resolve(r#"{"Link": ["a", "b"], "ETag": ["c"], "Location": "d"}"#.to_owned()).await).await;
+}
+
+#[tokio::test]
 async fn stale_resolution_never_frees_a_later_attempt() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
@@ -112,14 +146,14 @@ async fn stale_resolution_never_frees_a_later_attempt() {
     db.assert(&retried).await;
     db.granted(&lease_call("retried", "order", SECOND)).await;
     db.lose_resumable("resumed").await;
-    let resumed = db.resolve_call("resumed", AS_FAILED).await;
+    let resumed = db.resolve_call("resumed", AS_COMPLETED).await;
     db.granted(&resume_call("resumed", SECOND)).await;
 
     for (key, stale) in [("retried", retried), ("resumed", resumed)] {
         db.assert(&format!("NOT {stale}")).await;
         db.pass(key, "1 hour").await;
         db.assert(&format!("NOT {stale}")).await;
-        db.assert(&db.resolve_call(key, AS_FAILED).await).await;
+        db.assert(&db.resolve_call(key, AS_COMPLETED).await).await;
     }
 }
 
@@ -132,7 +166,7 @@ async fn resolution_loses_to_a_concurrent_change() {
             let key = format!("{change}-{index}");
             rival.lose_resumable(&key).await;
             operator.execute(&format!("BEGIN ISOLATION LEVEL {isolation}")).await;
-            let resolve = operator.resolve_call(&key, AS_FAILED).await;
+            let resolve = operator.resolve_call(&key, AS_COMPLETED).await;
             let (call, result) = match change {
                 "late-outcome" => (complete_any_attempt_call(&key, FIRST, "late"), "completed"),
                 "later-attempt" => (resume_call(&key, SECOND), "in_progress"),

@@ -1,5 +1,6 @@
 //! Gateways that share a PostgreSQL server.
 
+use oncekey_core::sql::VERSION;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{
     BACKLOG_ON_SLOW_DISK, CountingUpstream, PostgresServer, Release, free_address, scratch_dir, wait_until,
@@ -159,9 +160,9 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE oncekey.idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
     assert_eq!(stats.status.code(), Some(EXIT_UNAVAILABLE), "--print-sql should not migrate: {}", stderr(&stats));
-    for expected in ["created schema version 1", "version 1 is up to date"] {
+    for expected in [format!("created schema version {VERSION}"), format!("version {VERSION} is up to date")] {
         let migrated = run(&["migrate", "--store", &store]);
-        assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
+        assert!(migrated.status.success() && stderr(&migrated).contains(&expected), "{}", stderr(&migrated));
         assert!(!stderr(&migrated).contains("s3cret"));
     }
     assert!(run(&["stats", "--store", &store]).status.success());

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use oncekey_core::Scope;
-use oncekey_core::sql::Schema;
+use oncekey_core::sql::{Schema, VERSION};
 use oncekey_store::{Clock as _, SystemClock};
 use oncekey_testkit::{
     CountingUpstream, PostgresServer, RawResponse, RedisServer, Release, TempDir, libfaketime, scratch_dir,
@@ -21,6 +21,8 @@ use oncekey_testkit::{
 use serde::{Deserialize, Serialize};
 
 use self::forms::forms;
+use crate::command::{EXIT_UNAVAILABLE, assert_failure, run, stderr};
+use crate::exactly_once::Sql;
 use crate::gateway::harness::Gateway;
 
 /// The name and digest of each set. Add a line for each format, and never change an existing one.
@@ -31,12 +33,8 @@ const SETS: [(&str, &str); 3] = [
 ];
 
 /// Parts of the SQL functions, after and before each optimization that has no `Upgrade`. Callers get the same results
-/// from both, so an existing schema keeps the second until its version rises.
-const OPTIMIZATIONS: [(&str, &str); 3] = [
-    ("'v3', idle_timeout, lease, token", "recipe, idle_timeout, lease, token"),
-    ("::float8", ""),
-    ("::regclass::oid", "::regclass"),
-];
+/// from both, so an existing schema keeps the second until its version rises. Empty this list with each `Upgrade`.
+const OPTIMIZATIONS: [(&str, &str); 0] = [];
 
 /// The files that describe the two namespaces of a set.
 const MANIFESTS: [&str; 2] = ["plain.json", "encrypted.json"];
@@ -209,14 +207,6 @@ fn set_directory(name: &str) -> PathBuf {
 /// Loads one snapshot of a set and repeats the request of each operation.
 async fn replay(set: &Path, backend: Backend) {
     let store = Store::start(backend, REPLAYED_AT, Some(&set.join(backend.snapshot_name())));
-    if let Store::Postgres(server) = &store {
-        let replay = r#"('completed', 201, '{"link": ["</b>", "</a>"]}', 'order')"#;
-        let check =
-            format!("DO $$ BEGIN ASSERT (SELECT (result, status, headers, body) = {replay} FROM {SQL_CLAIM}); END $$");
-        server.execute("postgres", &check).await.expect("the SQL interface should replay its record");
-        let check = format!("DO $$ BEGIN ASSERT (SELECT result = 'unknown' FROM {LEASED_CLAIM}); END $$");
-        server.execute("postgres", &check).await.expect("the lease should have passed");
-    }
     for name in MANIFESTS {
         let file = set.join(name);
         let manifest: Manifest = serde_json::from_slice(&fs::read(&file).expect("read manifest")).expect("manifest");
@@ -231,6 +221,15 @@ async fn replay(set: &Path, backend: Backend) {
             assert_eq!(upstream.total(), executions, "{context}");
         }
         gateway.stop().await;
+    }
+    // The gateway has upgraded the schema by now, so these calls run the current functions.
+    if let Store::Postgres(server) = &store {
+        let replay = r#"('completed', 201, '{"link": ["</b>", "</a>"]}', 'order')"#;
+        let check =
+            format!("DO $$ BEGIN ASSERT (SELECT (result, status, headers, body) = {replay} FROM {SQL_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the SQL interface should replay its record");
+        let check = format!("DO $$ BEGIN ASSERT (SELECT result = 'unknown' FROM {LEASED_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the lease should have passed");
     }
 }
 
@@ -298,6 +297,23 @@ async fn schema_of_each_format_upgrades_to_that_of_a_fresh_installation() {
         let difference = fresh.iter().zip(&upgraded).find(|(fresh, upgraded)| fresh != upgraded);
         assert!(fresh == upgraded, "a change since {name} has no `Upgrade`: {difference:#?}");
     }
+}
+
+/// The holder's lock conflicts with every lock that would make a request wait.
+#[tokio::test]
+#[ignore = "needs faketime"]
+async fn upgrade_from_version_1_locks_no_records() {
+    let snapshot = set_directory("format-3").join(Backend::Postgres.snapshot_name());
+    let Store::Postgres(server) = Store::start(Backend::Postgres, REPLAYED_AT, Some(&snapshot)) else { unreachable!() };
+    let store = server.url("postgres");
+    let older = format!("schema version 1 is older than the required version {VERSION}; run `oncekey migrate`");
+    assert_failure(&run(&["records", "list", "--store", &store]), EXIT_UNAVAILABLE, &[&older]);
+
+    let holder = Sql::connect(&store).await;
+    holder.execute("BEGIN; SELECT FROM oncekey.idempotency_keys FOR UPDATE").await;
+    holder.execute("SELECT oncekey.claim('acc-1', 'running', sha256(''))").await;
+    let migrated = run(&["migrate", "--store", &store]);
+    assert!(stderr(&migrated).contains(&format!("schema version 1 upgraded to {VERSION}")), "{migrated:?}");
 }
 
 #[tokio::test]
