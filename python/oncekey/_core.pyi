@@ -10,7 +10,7 @@ _StatusList: TypeAlias = tuple[Sequence[int], bool]  # The codes, and whether th
 
 VERSION: str
 SCHEMA_VERSION: int
-SINGLE_VALUED_HEADERS: list[str]
+STEP_SCOPE_PREFIX: str
 
 class Host:
     def add_to(self, recipe: str) -> str:

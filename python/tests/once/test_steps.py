@@ -117,7 +117,7 @@ def test_different_request_with_the_same_key_has_its_own_steps(database: Databas
     assert (post("second").json(), database.entries("key")) == ({"detail": 2}, ["first", "second"])
 
 
-def test_steps_and_derived_keys_last_until_a_resolution(database: Database, engine: Engine) -> None:
+def test_steps_and_derived_keys_outlast_a_refused_resolution(database: Database, engine: Engine) -> None:
     def handle(db: Session, name: str) -> None:
         raise HTTPException(503, [step("save", db, save), oncekey.current_operation().derive_key("charge")])
 
@@ -126,8 +126,26 @@ def test_steps_and_derived_keys_last_until_a_resolution(database: Database, engi
     pass_time_and_sweep(database, "22 hours")
     assert post().json()["detail"] == [order_id, key]
     (operation,) = oncekey.list_unknown(engine)
-    assert oncekey.resolve(engine, operation, "failed", reason="undone")
-    assert {order_id, key}.isdisjoint(post().json()["detail"])
+    with pytest.raises(ValueError, match=r"is resumable.*give a 4xx"):
+        oncekey.resolve(engine, operation, "failed", reason="no order")
+    assert post().json()["detail"] == [order_id, key]
+
+
+def test_attempt_that_reaches_an_erased_step_says_that_it_was_purged(database: Database, engine: Engine) -> None:
+    """The gateway's tests check that a purge makes these changes."""
+    erase = "UPDATE oncekey.idempotency_keys SET response_body = '', fingerprint = sha256('purged')"
+    purge = f"{erase}; DELETE FROM oncekey.idempotency_keys WHERE idempotency_key = 'key'"
+    interruptions = iter(["SELECT", purge])
+
+    def handle(db: Session, name: str) -> None:
+        database.execute(next(interruptions))
+        save_and_fail(db, name)
+
+    post = serve(engine, handle)
+    assert post().status_code == 503
+    with pytest.raises(oncekey.OncekeyError, match=r"an operator purged operation .* its step 'save'"):
+        post()
+    assert database.entries("key") == ["order"]
 
 
 def test_step_is_swept_with_its_operation(database: Database, engine: Engine) -> None:
