@@ -230,7 +230,61 @@ async function longScope(context) {
   assert.equal(await overflow("html"), 0);
 }
 
+// A colleague resolves three operations of the first page, before the operator selects Next.
+async function nextAfterColleague(context) {
+  for (let cart = 1000; cart < 1105; cart++) await pay("paged", cart, "unknown");
+  const page = await signIn(context, "ada");
+  await search(page, "paged");
+  const colleague = await context.newPage();
+  await colleague.goto(page.url());
+  for (const cart of [1000, 1001, 1002]) {
+    await row(colleague, `/carts/${cart}/pay`).getByRole("link", { name: "It had no effect" }).click();
+    await confirm(colleague, "no payment");
+    await colleague.getByText("The next retry executes it").waitFor();
+  }
+  await page.getByRole("link", { name: "Next" }).click();
+  await page.getByRole("link", { name: "Previous" }).waitFor();
+  await screenshot(page, "next-page");
+  const requests = await page.locator("[data-label=Request] div").allTextContents();
+  assert.deepEqual(requests, [1100, 1101, 1102, 1103, 1104].map((cart) => `POST /carts/${cart}/pay`));
+  await page.getByRole("link", { name: "Previous" }).click();
+  await row(page, "/carts/1003/pay").waitFor();
+}
+
+async function oldFormAfterRetry(context) {
+  const page = await signIn(context, "ada");
+  await page.getByText("No operation is unknown").waitFor();
+  assert.match(await page.locator("#main").innerText(), /Recorded 5xx were not searched/);
+  await screenshot(page, "empty-list");
+
+  await pay("finn", 700, "unknown");
+  await page.reload();
+  await row(page, "/carts/700/pay").getByRole("link", { name: "It had no effect" }).click();
+  await page.locator("#consequence").waitFor();
+  const duplicate = await context.newPage();
+  await duplicate.goto(page.url());
+  await confirm(page, "no payment");
+  await page.getByText("The next retry executes it").waitFor();
+  await pay("finn", 700, "unknown");
+  await confirm(duplicate, "no payment");
+  await duplicate.locator("#state, .messagelist").waitFor();
+  await screenshot(duplicate, "old-form");
+  assert.match(await duplicate.locator("#main").innerText(), /earlier resolution as failed was saved.*now has an unknown outcome/s);
+}
+
+// The Rust test has created this operation.
+async function resumableOperation(context) {
+  const page = await signIn(context, "ada");
+  await row(page, "/orders/9/pay").getByRole("link", { name: "It had no effect" }).click();
+  await confirm(page, "no order");
+  assert.match(await page.locator(".messagelist, #errors").innerText(), /Nothing was changed.*is resumable.*4xx/);
+  await screenshot(page, "resumable");
+}
+
 const scenarios = {
+  nextAfterColleague,
+  oldFormAfterRetry,
+  resumableOperation,
   eachWay,
   oneCustomer,
   backAfterResolving,

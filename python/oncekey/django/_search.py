@@ -41,7 +41,10 @@ END"""
 
 # `chosen` keeps only the closest matches, so that one customer can be selected. It keeps similar scopes only on
 # request. Otherwise another customer's operations would take the place of the last one that was resolved.
-# A page past the end gives the last page, for example after its only operation has been resolved.
+#
+# A page starts after a `claim_no`. If it started at a position, it would skip an operation for each earlier one that
+# has been resolved since. If nothing follows, for example because the last page's only operation has been resolved,
+# the result is the end of the list.
 _PAGE = f"""WITH found AS (
     SELECT listed.*, {_DISTANCE} AS distance
     FROM oncekey.list_unknown(%s::text, {ALL_ROWS}, NULL, %s::boolean) AS listed,
@@ -49,14 +52,23 @@ _PAGE = f"""WITH found AS (
 ), chosen AS (
     SELECT * FROM found
     WHERE distance <= CASE WHEN %s::boolean THEN 3 ELSE (SELECT least(min(distance), 2) FROM found) END
+), counts AS (
+    SELECT count(*) AS total, count(*) FILTER (WHERE claim_no <= %s::bigint) AS earlier FROM chosen
+), start AS (
+    SELECT total, CASE WHEN earlier < total THEN earlier ELSE greatest(total - {PAGE_SIZE}, 0) END AS skipped
+    FROM counts
+), numbered AS (
+    SELECT *, row_number() OVER (ORDER BY claim_no) AS position FROM chosen
 )
-SELECT (SELECT count(*) FROM chosen),
+SELECT total,
     (SELECT count(distance) FROM found),
-    json_agg(page ORDER BY claim_no)::text
-FROM (
-    SELECT * FROM chosen ORDER BY claim_no LIMIT {PAGE_SIZE}
-    OFFSET {PAGE_SIZE} * least(%s::bigint - 1, (SELECT count(*) - 1 FROM chosen) / {PAGE_SIZE})
-) AS page"""
+    skipped,
+    (SELECT claim_no FROM numbered WHERE position = skipped - {PAGE_SIZE}),
+    (
+        SELECT json_agg(page ORDER BY position)::text FROM numbered AS page
+        WHERE position - skipped BETWEEN 1 AND {PAGE_SIZE}
+    )
+FROM start"""
 
 _RECORD_COLUMNS = """id, claim_no, scope, method, path, deadline, response_status,
     response_body IS NOT NULL AS is_stored, oncekey._effective_state(k, clock_timestamp()) AS state"""
@@ -92,10 +104,17 @@ class Result:
 
     operations: list[UnknownOperation] = field(default_factory=list)  # One page of those that can be resolved.
     count: int = 0  # How many there are on all pages.
+    skipped: int = 0  # How many of them come before this page.
+    previous_after: int | None = None  # The `claim_no` after which the previous page starts, unless that is the first.
     similar_count: int = 0  # How many looser matches were left out.
     unlisted: list[dict[str, Any]] = field(default_factory=list)  # A few matching records that cannot be resolved.
     lookup_id: str | None = None  # The ID by which the search named a record, so that nothing else was searched.
     can_read_table: bool = True  # A role without that privilege finds only what `list_unknown` returns.
+
+    @property
+    def end(self) -> int:
+        """The position of this page's last operation in the whole list, counted from 1."""
+        return self.skipped + len(self.operations)
 
 
 class _Functions(Functions):
@@ -104,7 +123,7 @@ class _Functions(Functions):
             return await self._call(connection, statement, configuration().settings.namespace, *parameters)
 
 
-def search(typed: str, *, include_errors: bool, include_similar: bool = False, page: int = 1) -> Result:
+def search(typed: str, *, include_errors: bool, include_similar: bool = False, after: int | None = None) -> Result:
     """Finds operations by their ID, scope or path. Only `include_errors` makes it read all finished records."""
     term, result = typed.strip(), Result()
     try:
@@ -115,7 +134,8 @@ def search(typed: str, *, include_errors: bool, include_similar: bool = False, p
             result.unlisted = _decode(running)
     except ConfigurationError:
         result.can_read_table = False
-    result.count, matches, rows = _fetch(_PAGE, include_errors, typed, term, include_similar, page)
+    page = _fetch(_PAGE, include_errors, typed, term, include_similar, after)
+    result.count, matches, result.skipped, result.previous_after, rows = page
     result.operations = _decode_operations(rows)
     result.similar_count += matches - result.count
     return result

@@ -5,6 +5,7 @@ Only the admin imports this module. To add the page to another site, call
 """
 
 import json
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import datetime
@@ -17,18 +18,15 @@ from django.apps.registry import Apps
 from django.conf import settings as django_settings
 from django.contrib import admin, messages
 from django.core.exceptions import PermissionDenied
-from django.core.paginator import Paginator
 from django.db import Error, connections, models, transaction
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, re_path, reverse
-from django.utils.text import capfirst
 
 import oncekey
 from oncekey._errors import describe, describe_cause
-from oncekey._store.unknown import check_single_headers
 from oncekey.django._commands import commands_for
-from oncekey.django._search import PAGE_SIZE, parse_query, readable, search
+from oncekey.django._search import parse_query, readable, search
 from oncekey.django._settings import configuration
 
 __all__ = ["UnknownOperation", "UnknownOperationAdmin"]
@@ -105,17 +103,14 @@ class _CompletedForm(_FailedForm):
         # Reject two headers of a copied response. One could hand over a session, and the other misdescribes this body.
         if headers.keys() & {"set-cookie", "content-encoding"}:
             raise forms.ValidationError("Remove Set-Cookie and Content-Encoding, which fit only the original response.")
-        # Check this before `resolve` does. `clean_body` would otherwise blame the body for not having the first type.
-        try:
-            check_single_headers(headers)
-        except ValueError as error:
-            raise forms.ValidationError(f"{capfirst(str(error))}.") from None
         return headers
 
     def clean_body(self) -> str | None:
         """Returns the body, and checks it against the status and the type. Every retry would get a typing error."""
         body: str = self.cleaned_data["body"].replace("\r\n", "\n")
-        content_type = self.cleaned_data.get("headers", {}).get("content-type", [""])[0]
+        content_type, *other_types = self.cleaned_data.get("headers", {}).get("content-type", [""])
+        if other_types:
+            return body  # `resolve` rejects the second type. Checking the body against the first would blame the body.
         if self.cleaned_data.get("status") in (204, 304):
             if body.strip():
                 raise forms.ValidationError("A response with this status has no body. Clear it, or change the status.")
@@ -176,15 +171,12 @@ class UnknownOperationAdmin(_ModelAdmin):
         options = {"include_errors": request.GET.get("status") == "5xx", "include_similar": "similar" in request.GET}
         context: dict[str, Any] = {"title": "Unknown operations", **(extra_context or {})}
         context |= {"query": query, "term": readable(typed), **options}
-        context["search_parameters"] = urlencode({name: request.GET[name] for name in request.GET if name != "page"})
-        # Let Django parse the page's number before the count is known.
-        number = Paginator(range(2**31), PAGE_SIZE).get_page(request.GET.get("page")).number
+        context["search_parameters"] = urlencode({name: request.GET[name] for name in request.GET if name != "after"})
         try:
-            result = context["result"] = search(typed, page=number, **options)
+            result = context["result"] = search(typed, after=_parse_position(request.GET.get("after", "")), **options)
             context["commands"] = commands_for(result.lookup_id)
         except (oncekey.ConfigurationError, Error) as error:
             return self._render(request, "oncekey/unknown_operations.html", {**context, "error": describe(error)})
-        context["page"] = Paginator(range(result.count), PAGE_SIZE).get_page(number)
         context["operations"] = [_shown(vars(each), version=_version(each)) for each in result.operations]
         context["records"] = [_shown_record(each) for each in result.unlisted]
         return self._render(request, "oncekey/unknown_operations.html", context)
@@ -229,7 +221,7 @@ class UnknownOperationAdmin(_ModelAdmin):
 
     def _render(self, request: HttpRequest, template: str, context: dict[str, Any]) -> HttpResponse:
         request.current_app = self.admin_site.name
-        context["list_parameters"] = request.GET.urlencode()  # Every link keeps the search and the page's number.
+        context["list_parameters"] = request.GET.urlencode()  # Every link keeps the search and the page.
         return TemplateResponse(request, template, {**self.admin_site.each_context(request), **context})
 
     def _back_to_list(self, request: HttpRequest, message: str) -> HttpResponse:
@@ -246,6 +238,11 @@ def _is_public_schema(request: HttpRequest) -> bool:
     public = getattr(django_settings, "PUBLIC_SCHEMA_NAME", "public")
     holders = [getattr(request, "tenant", None), *connections.all(initialized_only=True)]
     return all(getattr(holder, "schema_name", public) == public for holder in holders)
+
+
+def _parse_position(text: str) -> int | None:
+    """Returns the `claim_no` after which a page starts, or None for the first page."""
+    return int(text) if re.fullmatch(r"-?[0-9]{1,18}", text) else None
 
 
 def _shown(record: dict[str, Any], **more: object) -> dict[str, Any]:
@@ -285,7 +282,20 @@ def _submit(form: _FailedForm, seen: tuple[str, str, str | None], outcome: str, 
     except ValueError as error:
         form.add_error(None, f"Nothing was changed, because {error}.")
         return None
+    # A form can be sent again much later. Repeating its success would hide what a retry has done since.
+    if not is_first and not _is_still_resolved(seen[0], seen[1], outcome):
+        raise _StaleError
     return (_RESOLVED[outcome] if is_first else _REPEATED).format(id=seen[0], outcome=outcome)
+
+
+def _is_still_resolved(operation_id: str, version: str, outcome: str) -> bool:
+    """Returns whether the attempt that was resolved is still the latest one, and still has this outcome."""
+    result = search(operation_id, include_errors=True)
+    states = [(str(each.claim_no), "completed" if each.status else "unknown") for each in result.operations]
+    states += [(str(each["claim_no"]), each["state"]) for each in result.unlisted]
+    if not states and not result.can_read_table:
+        return True  # This role can see only that the operation needs no resolution.
+    return states == [(version.partition(".")[0], outcome)]
 
 
 def _resolve(operation_id: str, version: str, cause: str | None, outcome: Any, operator: str, **arguments: Any) -> bool:

@@ -70,6 +70,23 @@ async fn chromium_reload_of_a_rejected_form_says_that_its_correction_was_saved()
 
 #[tokio::test]
 #[ignore = "needs Chromium"]
+async fn chromium_shows_what_has_changed_since_a_page_was_loaded() {
+    let (_django, address) = start_django(&postgres_url().await, "oncekey").await;
+    browse(address, &["oldFormAfterRetry", "nextAfterColleague"]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_shows_why_a_resumable_operation_cannot_become_failed() {
+    let database = postgres_url().await;
+    let (_django, address) = start_django(&database, "oncekey").await;
+    let claim = claim_call(9).replace("lease =>", "resumable => true, lease =>");
+    Sql::connect(&database).await.execute(&format!("SELECT {claim}; {END_LEASES}")).await;
+    browse(address, &["resumableOperation"]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
 async fn chromium_finds_a_working_audit_command_on_each_page() {
     let (_django, address) = start_django(&postgres_url().await, "shop_keys").await;
     let commands = browse(address, &["auditCommands"]).await;

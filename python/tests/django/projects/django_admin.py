@@ -70,6 +70,7 @@ from django.test import Client, TestCase, override_settings  # noqa: E402
 from django.urls import path  # noqa: E402
 
 import oncekey  # noqa: E402
+from oncekey import _core  # noqa: E402
 from oncekey.django import idempotent  # noqa: E402
 from oncekey.django.admin import UnknownOperation, UnknownOperationAdmin  # noqa: E402
 from tests.support.harness import wait_until  # noqa: E402
@@ -152,6 +153,10 @@ class Page(TestCase):
         page = self.client.get(LIST, parameters).content.decode()
         return [unescape(link) for link in re.findall(r'href="([^"]+/(?:completed|failed)/[^"]*)"', page)]
 
+    def page_link(self, url: str, label: str) -> str:
+        [link] = re.findall(rf'href="([^"]+)">{label}<', self.client.get(url).content.decode())
+        return LIST + unescape(link)
+
     def found(self, query: str, **parameters: str) -> set[str]:
         return {id_of(link) for link in self.links(q=query, **parameters)}
 
@@ -166,6 +171,9 @@ class Page(TestCase):
         assert run_checks() == []
         call_command("makemigrations", "oncekey", check=True, dry_run=True, verbosity=0)
         assert not Permission.objects.filter(content_type__app_label="oncekey").exists()
+
+    def test_each_version_of_the_schema_has_a_migration(self) -> None:
+        assert len(sql("SELECT name FROM django_migrations WHERE app = 'oncekey'")) == _core.SCHEMA_VERSION
 
     def test_list_shows_the_namespace_without_keys(self) -> None:
         foreign, hostile = lose("k", namespace="default"), lose("k", "/<script>")
@@ -196,7 +204,7 @@ class Page(TestCase):
         sql("SELECT setval('oncekey.idempotency_claims', 1000000)")
         last = [lose(str(number)) for number in range(100)][-1]
         self.assertNotContains(self.client.get(LIST), last)
-        self.assertContains(self.client.get(LIST, {"page": "2"}), last)
+        self.assertContains(self.client.get(self.page_link(LIST, "Next")), last)
         found = self.client.get(LIST, {"q": f" {last.split('/')[-3]} "})
         self.assertContains(found, last)
         self.assertNotContains(found, self.url)
@@ -338,16 +346,31 @@ class Page(TestCase):
     def test_list_is_as_it_was_after_a_resolution(self) -> None:
         for number in range(101):
             record_error(str(number), "1 hour")
-        second_page = {"q": "7", "status": "5xx", "page": "2"}
-        url = f"{LIST}?q=7&status=5xx&page=2"
+        url = self.page_link(f"{LIST}?q=7&status=5xx", "Next")
+        second_page = {"q": "7", "status": "5xx", "after": url.rpartition("=")[2]}
         _, first, _, last = self.links(**second_page)
         assert f'href="{url}">Cancel' in unescape(self.client.get(first).content.decode())
         assert self.client.post(first, FAILED).url == url
         assert f'href="{url}">Return' in unescape(self.client.get(first).content.decode())
         assert self.links(**second_page)[1:] == [last]
         self.assertContains(self.client.post(last, FAILED, follow=True), "1\u2013100 of 100")
-        for page in ("0", "-1", "x", "9" * 30):
-            assert len(self.links(**second_page | {"page": page})) == 200
+        for page in ("0", "-1", "x", "9" * 18, "9" * 30):
+            assert len(self.links(**second_page | {"after": page})) == 200
+
+    def test_pages_skip_nothing_while_a_colleague_resolves_operations(self) -> None:
+        urls = [self.url, *(lose(str(number)) for number in range(204))]
+
+        def listed(url: str) -> list[str]:
+            return re.findall(r'href="([^"]+/)failed/', self.client.get(url).content.decode())
+
+        second = self.page_link(LIST, "Next")
+        for url in urls[:3]:
+            self.client.post(f"{url}failed/", FAILED)
+        third = self.page_link(second, "Next")
+        assert (listed(second), listed(third)) == (urls[100:200], urls[200:])
+        self.assertContains(self.client.get(third), "198\u2013202 of 202")
+        assert listed(self.page_link(third, "Previous")) == urls[100:200]
+        assert listed(self.page_link(second, "Previous")) == urls[3:103]
 
     def test_invisible_characters_are_escaped(self) -> None:
         url = lose("k", "/a\u2066b", scope=" Zoë\u202e\xa01")
@@ -365,6 +388,28 @@ class Page(TestCase):
         self.assertContains(self.client.post(url, {**COMPLETED, "body": "8"}), SAVED_EARLIER.format("completed"))
         self.client.force_login(User.objects.create_superuser("bob"))
         self.assertContains(self.client.post(url, COMPLETED), NOT_SAVED)
+        assert audit_log() == [("ada", "completed")]
+
+    def test_repeated_form_shows_what_a_retry_has_done_since(self) -> None:
+        retries = [
+            (lose, "now has an unknown outcome"),
+            (start, "is still running"),
+            (lambda key: record_error(key, "1 hour"), "now has a recorded 500"),
+        ]
+        for retry, state in retries:
+            key = str(uuid4())
+            url = f"{lose(key)}failed/"
+            self.client.post(url, FAILED, follow=True)
+            retry(key)
+            page = self.client.post(url, FAILED, follow=True)
+            self.assertContains(page, SAVED_EARLIER.format("failed"))
+            self.assertContains(page, state)
+
+    def test_resumable_operation_cannot_become_failed(self) -> None:
+        sql("UPDATE oncekey.idempotency_keys SET first_token = gen_random_uuid()")
+        self.assertContains(self.client.post(f"{self.url}failed/", FAILED), "the operation is resumable")
+        assert audit_log() == []
+        self.client.post(f"{self.url}completed/", {**COMPLETED, "status": "409"})
         assert audit_log() == [("ada", "completed")]
 
     def test_rejected_form_that_is_sent_again_does_not_deny_its_correction(self) -> None:
@@ -449,9 +494,9 @@ class Page(TestCase):
     def test_recorded_error_is_listed_on_request_and_resolved_as_it_was_seen(self) -> None:
         record_error("charged", "1 hour")
         self.assertNotContains(self.client.get(LIST), "/charged")
+        self.assertContains(self.client.get(LIST), "Recorded 5xx were not searched")
         completed, failed = self.error_links("/charged")
         self.assertContains(self.client.get(failed), "If you have refunded")
-        self.assertContains(self.client.get(failed), "On a resumable route, first undo")
         still_an_error = {**COMPLETED, "status": "500"}
         self.assertContains(self.client.post(completed, still_an_error, follow=True), "Retries get your response")
         self.assertContains(self.client.post(failed, FAILED), SAVED_EARLIER.format("completed"))
