@@ -49,7 +49,7 @@ async function check(context) {
   // A second tab is about to make the opposite decision.
   const stale = await openResolveDialog(context);
   await stale.getByLabel("Resolve as failed").check();
-  await stale.locator("#change-effect", { hasText: /If you have refunded.*first undo/ }).waitFor();
+  await stale.locator("#change-effect", { hasText: "If you have refunded" }).waitFor();
   await screenshot(stale, "failed");
 
   const page = await openResolveDialog(context);

@@ -9,6 +9,7 @@ mod django_admin;
 mod examples;
 mod express;
 mod protocol;
+mod resumable_records;
 mod sql_records;
 mod upgrades;
 

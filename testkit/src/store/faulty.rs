@@ -12,8 +12,8 @@ use async_trait::async_trait;
 use oncekey_core::OperationId;
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome,
-    OwnerId, Page, RecordSnapshot, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Timestamp, Token, Update,
-    WriteResult,
+    OwnerId, Page, RecordSnapshot, Steps, Store, StoreError, StoreHandle, StoreInfo, SweepStats, Timestamp, Token,
+    Update, WriteResult,
 };
 use parking_lot::Mutex;
 
@@ -210,6 +210,10 @@ impl Store for FaultyStore {
 
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         self.intercept(Op::List, self.inner.list(filter, cursor, limit)).await
+    }
+
+    async fn find_steps(&self, operations: &[OperationId]) -> Result<Steps, StoreError> {
+        self.intercept(Op::List, self.inner.find_steps(operations)).await
     }
 
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {

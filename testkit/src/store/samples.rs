@@ -10,7 +10,7 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
 use oncekey_store::record::{Lifetimes, Origin};
 use oncekey_store::{
-    AdminAction, AdminCommand, Cause, ClaimRequest, Event, ExpectedRecord, Operator, Outcome, OwnerId, Token,
+    AdminAction, AdminCommand, Cause, ClaimRequest, Event, ExpectedRecord, Operator, Outcome, OwnerId, Steps, Token,
 };
 
 /// The lifetimes used by [`claim`]. `run` is a ten-minute upstream timeout plus a 30-second lease.
@@ -136,7 +136,14 @@ pub fn operator(call_id: &str) -> Operator {
 
 /// An unfiltered admin command from [`operator`].
 pub fn command(action: AdminAction) -> AdminCommand {
-    AdminCommand { action, filter: None, versions: None, may_correct: false, operator: operator("call-1") }
+    AdminCommand {
+        action,
+        filter: None,
+        versions: None,
+        may_correct: false,
+        steps: Steps::new(),
+        operator: operator("call-1"),
+    }
 }
 
 /// A first claim on `key` in the scope `acc-1`, by a new owner without a lease.

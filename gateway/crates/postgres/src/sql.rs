@@ -43,7 +43,7 @@ pub(crate) const IS_SAFE_TO_RETRY: &str = "(k.transactional AND k.cause IS NULL)
 ///
 /// The planner assumes that a range matches 1 in 200 rows of a function. Without the hint, it would
 /// scan an unanalyzed table, or one of tens of megabytes, instead of looking up a few hundred IDs.
-pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
+pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000000";
 
 /// An always-true condition that makes the server send its warnings until the statement has committed, which
 /// [`Session::commit`](crate::connection::Session::commit) relies on. A session setting would not work behind a pooler.

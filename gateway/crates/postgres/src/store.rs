@@ -27,7 +27,7 @@ use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer, check_in_service};
 use oncekey_store::{
     AuditFilter, AuditPage, ClaimRequest, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, OwnerId,
-    Page, RecordSnapshot, Store, StoreError, StoreInfo, SweepStats, Timestamp, Token, Update, WriteResult,
+    Page, RecordSnapshot, Steps, Store, StoreError, StoreInfo, SweepStats, Timestamp, Token, Update, WriteResult,
 };
 use tokio_postgres::types::Type;
 
@@ -230,6 +230,12 @@ impl Store for PostgresStore {
         let before = Cursor::upper_bound(cursor.as_ref())?;
         self.recovery
             .reconnect_if_refused(listing::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied))
+            .await
+    }
+
+    async fn find_steps(&self, operations: &[OperationId]) -> Result<Steps, StoreError> {
+        self.recovery
+            .reconnect_if_refused(listing::find_steps(&self.scans, operations).await.map_err(PgError::not_applied))
             .await
     }
 

@@ -69,7 +69,7 @@ impl StoreHandle {
             }
             let id = full.record.identity.id();
             versions.push((id, (full.record.token, full.record.state)));
-            updates.push(Update { id, expected: Expected::Absent, put: Some(full), audit: None });
+            updates.push(Update::new(id, Expected::Absent, Some(full)));
         }
         let refused = versions.into_iter().zip(self.update(updates).await?).filter(|(_, is_applied)| !is_applied);
         let mut conflicts: HashMap<_, _> = refused.map(|(version, _)| version).collect();

@@ -17,7 +17,7 @@ use crate::error::StoreError;
 use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 use crate::locks::OperationLocks;
-use crate::store::{Expected, Store, SweepStats, Update};
+use crate::store::{Expected, Steps, Store, SweepStats, Update};
 use crate::{Event, OwnerId, State, Timestamp, Token};
 
 /// The client of a [`Store`]. It adds metrics, operator actions and, optionally, encryption and locks.
@@ -270,7 +270,7 @@ impl StoreHandle {
             record.times.expires = Some(expires);
             let expected = Expected::of(&record);
             let put = Some(FullRecord { record, response });
-            Ok(store.update(vec![Update { id, expected, put, audit: None }]).await? == [true])
+            Ok(store.update(vec![Update::new(id, expected, put)]).await? == [true])
         };
         self.measure(CallKind::Complete, update).await
     }
@@ -280,6 +280,14 @@ impl StoreHandle {
         let mut page = self.measure(CallKind::Untimed, self.0.store.list(filter, cursor, limit)).await?;
         self.decrypt_quietly(&mut page.records);
         Ok(page)
+    }
+
+    /// See [`Store::find_steps`].
+    pub async fn find_steps(&self, operations: &[OperationId]) -> Result<Steps, StoreError> {
+        if operations.is_empty() {
+            return Ok(Steps::new());
+        }
+        self.measure(CallKind::Untimed, self.0.store.find_steps(operations)).await
     }
 
     /// See [`Store::audit_log`].

@@ -186,7 +186,7 @@ impl Store for MemoryStore {
 
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
         let (mut table, now) = self.lock();
-        let apply = |Update { id, expected, put, audit }| {
+        let apply = |Update { id, expected, put, audit, .. }| {
             let found = table.metadata(id, now).map(|found| (found.record, found.owner_alive));
             let actual = match found {
                 Some((record, owner_alive)) if change::is_live(&record, owner_alive, now) => return false,

@@ -1,5 +1,6 @@
 //! The [`Store`] trait, which every backend implements.
 
+use std::collections::HashMap;
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -96,6 +97,12 @@ pub trait Store: Send + Sync + 'static {
     /// in no particular order. No record is skipped, but a record may be listed twice.
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
 
+    /// Finds the steps of those `operations` that are [resumable](RecordSnapshot::is_resumable). This scans the store
+    /// once, unless none of them is.
+    async fn find_steps(&self, _operations: &[OperationId]) -> Result<Steps, StoreError> {
+        Ok(Steps::new())
+    }
+
     /// Applies each update whose record is as expected and has no live claim, atomically with its audit
     /// entry. Returns whether each was applied. No record may occur twice.
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError>;
@@ -133,6 +140,9 @@ pub struct StoreInfo {
     pub has_sql_interface: bool,
 }
 
+/// Maps the ID of a resumable operation to the IDs of the records that hold the results of its steps.
+pub type Steps = HashMap<OperationId, Vec<OperationId>>;
+
 /// A compare-and-set of one record.
 #[derive(Clone, Debug)]
 pub struct Update {
@@ -147,13 +157,23 @@ pub struct Update {
     pub put: Option<FullRecord>,
     /// The entry to add to the audit log.
     pub audit: Option<AuditEntry>,
+    /// The [steps](Store::find_steps) whose results are erased if the update applies.
+    ///
+    /// Each step keeps its record, but gets another fingerprint. An attempt that is still running then fails at that
+    /// step. It would repeat a step that was deleted, and would report a false success with a result that is only empty.
+    pub erased_steps: Vec<OperationId>,
 }
 
 impl Update {
+    /// Returns an update that changes nothing but its record, and has no audit entry.
+    pub const fn new(id: OperationId, expected: Expected, put: Option<FullRecord>) -> Self {
+        Self { id, expected, put, audit: None, erased_steps: Vec::new() }
+    }
+
     /// Returns an update that only adds `entry` to the audit log. It names an ID that no record has,
     /// so it always applies and may occur many times in one call.
-    pub const fn log(entry: AuditEntry) -> Self {
-        Self { id: OperationId::from_bytes([0; 16]), expected: Expected::Absent, put: None, audit: Some(entry) }
+    pub fn log(entry: AuditEntry) -> Self {
+        Self { audit: Some(entry), ..Self::new(OperationId::from_bytes([0; 16]), Expected::Absent, None) }
     }
 }
 

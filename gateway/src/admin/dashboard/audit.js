@@ -1,6 +1,6 @@
 // Renders entries of the audit log: who resolved or purged which record, and why.
 
-import { button, element, relativeTime, sourceNote, wrapped } from "/dashboard/dom.js";
+import { button, element, hashNote, relativeTime, sourceNote, wrapped } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
 import { navigate } from "/dashboard/url.js";
 
@@ -15,6 +15,6 @@ export function describeEntry({ action, before, after, response_status: status, 
 export function auditRow(entry) {
   const { at, id, scope, key, reason } = entry;
   const open = id && button(wrapped(key || id), () => navigate({ id }), { class: "link code", "data-id": id });
-  const cells = [relativeTime(at), describeEntry(entry), id && [wrapped(scope), sourceNote(entry)], open, escapeInvisible(reason || "–")];
+  const cells = [relativeTime(at), describeEntry(entry), id && [wrapped(scope), sourceNote(entry)], id && [open, hashNote(entry)], escapeInvisible(reason || "–")];
   return element("tr", cells.map((content) => element("td", content)));
 }

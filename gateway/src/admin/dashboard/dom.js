@@ -1,7 +1,7 @@
 // DOM helpers. Content is always inserted as text, never parsed as HTML, because records contain
 // client-supplied data.
 
-import { escapeInvisible, formatDuration, sourceName } from "/dashboard/format.js";
+import { escapeInvisible, formatDuration, isHashed, sourceName } from "/dashboard/format.js";
 
 export const byId = (id) => document.getElementById(id);
 
@@ -33,6 +33,9 @@ const clipped = (text) => exact(text, { class: "clipped", title: escapeInvisible
 
 /** Says where the scope of a record or an audit entry came from. The same value from another source is another caller. */
 export const sourceNote = (record) => element("span", [" from ", wrapped(sourceName(record))], { class: "note" });
+
+/** Says that the key of a record or an audit entry is a hash. It would otherwise look unrelated to the key that was searched. */
+export const hashNote = ({ key }) => (isHashed(key) ? element("span", " (hashed)", { class: "note" }) : null);
 
 /** Shows pairs of a label and its content. */
 export const details = (rows) =>

@@ -57,6 +57,9 @@ export const formatName = (name) => name.replaceAll("_", " ");
 /** Returns a scope's source without the endpoint that some routes append to it. */
 export const sourceName = ({ scope_source: source }) => source.split(" ")[0];
 
+/** Returns whether a stored key is the hash of a key that could not be stored as it was. */
+export const isHashed = (key) => /^sha256:(text|bytes):/.test(key);
+
 /** Escapes control and bidirectional characters and unusual spaces, which could make one string look like another. */
 export const escapeInvisible = (text) =>
   text.replace(/(?! )[\p{Cc}\p{Cf}\p{Z}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);

@@ -52,8 +52,8 @@ export class Listing {
   #isRepeated = false;
   /** Whether the previous read of this query was fast. */
   #wasFast = false;
-  /** The versions that existed when the operator last asked for the list. */
-  #askedVersions = new Set();
+  /** The versions that existed when the operator last asked for the list, or null until the query has had an answer. */
+  #askedVersions = null;
   /** The store's time of that read, if it left pages unread. */
   #askedAt = null;
 
@@ -74,7 +74,7 @@ export class Listing {
     // Remove the results of another query, which would look like the answer while this one is running.
     if (filter !== this.filter) {
       [this.filter, this.items, this.next] = [filter, [], null];
-      [this.#askedVersions, this.#askedAt] = [new Set(), null];
+      [this.#askedVersions, this.#askedAt] = [null, null];
       this.#wasFast = false;
       byId(`${this.#options.id}-age`).replaceChildren();
       this.#render("Searching… In a large store, this can take up to a minute.");
@@ -89,7 +89,7 @@ export class Listing {
 
   /** Returns whether a record had this version, and matched the query, when the operator last asked for the list. */
   wasAskedFor({ version }) {
-    return this.#askedVersions.has(version);
+    return Boolean(this.#askedVersions?.has(version));
   }
 
   /** Appends up to `count` items, and leaves the others as they were read. Returns whether it has succeeded. */
@@ -122,7 +122,9 @@ export class Listing {
     }
     this.items = [...(cursor ? this.items : []), ...page.items];
     this.next = page.next;
-    if (isAsked) {
+    // Take the first answer for the one that the operator asked for, even if only a reload has got it, for example after
+    // an outage. Every row would otherwise count as newer than the search.
+    if (isAsked || !this.#askedVersions) {
       this.#askedVersions = new Set(page.items.map(({ version }) => version));
       this.#askedAt = page.next && page.readAt;
     }

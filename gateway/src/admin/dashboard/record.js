@@ -1,9 +1,9 @@
 // The dialog that shows a record's details, history, response and available actions.
 
-import { afterSignIn, getFromStore } from "/dashboard/api.js";
+import { afterSignIn, getFromStore, isSigningIn } from "/dashboard/api.js";
 import { describeEntry } from "/dashboard/audit.js";
 import { isRecordedError, openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
-import { badge, button, byId, details, element, exact, readNotice, relativeTime, sourceNote } from "/dashboard/dom.js";
+import { badge, button, byId, details, element, exact, hashNote, readNotice, relativeTime, sourceNote } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
 import { UUID } from "/dashboard/input.js";
 import { follow, navigate } from "/dashboard/url.js";
@@ -27,6 +27,8 @@ export function stateBadge(record) {
   return isRecordedError(record) ? badge("recorded 5xx", "error") : badge(record.state, STATE_COLORS[record.state]);
 }
 
+export const resumableNote = ({ resumable }) => (resumable ? element("span", " resumable", { class: "note" }) : null);
+
 export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString("en", { dateStyle: "medium", timeStyle: "medium", hourCycle: "h23" });
 
 /** Each load aborts the previous one, so that a late answer never replaces a newer one or another record's. */
@@ -37,10 +39,7 @@ let openId = "";
 /** Keeps the dialog on the record whose ID is in the page's URL. */
 export function initRecord() {
   const dialog = byId("record");
-  // The event arrives late, so the dialog may show another record by then.
-  dialog.onclose = () => dialog.open || navigate({ id: "" });
-  document.addEventListener("recordschange", () => load());
-  follow(["id"], async ({ id }) => {
+  const show = async ({ id }) => {
     openId = id;
     await afterSignIn();
     if (id !== openId) return;
@@ -48,7 +47,17 @@ export function initRecord() {
     if (!id) dialog.close();
     else if (!dialog.open) dialog.showModal();
     load();
-  });
+  };
+  dialog.onclose = () => {
+    // The event arrives late, so the dialog may show another record by then.
+    if (dialog.open) return;
+    // Open the record again after a sign-in. Escape at the prompt closes this dialog too, if the page has opened both
+    // without a click in between, as it does for a shared link.
+    if (isSigningIn()) show({ id: openId });
+    else navigate({ id: "" });
+  };
+  document.addEventListener("recordschange", () => load());
+  follow(["id"], show);
 }
 
 async function load({ withResponse = false } = {}) {
@@ -74,17 +83,19 @@ async function readSections(id, withResponse, signal) {
     if (entry?.action !== "purge") throw error;
     const rows = [
       ["Scope", [exact(entry.scope), sourceNote(entry)]],
-      ["Key", exact(entry.key)],
+      ["Key", [exact(entry.key), hashNote(entry)]],
       ["Reason", escapeInvisible(entry.reason || "–")],
     ];
     return [element("p", [element("strong", "There is no record."), ` ${describeEntry(entry)}, `, relativeTime(entry.at), "."]), details(rows)];
   }
 }
 
-function causeNotice({ cause }) {
+function causeNotice({ cause, resumable }) {
   if (!cause) return "";
   const [, explanation = ""] = CAUSES.find(([prefix]) => cause.startsWith(prefix)) ?? [];
-  const advice = "Search your application's logs for the operation ID to find out whether it took effect.";
+  const advice = resumable
+    ? "This operation is resumable. Its steps may have committed, and it may have charged the customer. The client's retry can still finish it within the route's retry_window."
+    : "Search your application's logs for the operation ID to find out whether it took effect.";
   return element("p", [element("strong", `Cause: ${cause}.`), ` ${explanation} ${advice}`], { class: "cause" });
 }
 
@@ -102,12 +113,12 @@ function retryNotice(record) {
 
 function detailList(record) {
   return details([
-    ["State", [stateBadge(record), record.response_status && ` with status ${record.response_status}`]],
+    ["State", [stateBadge(record), record.response_status && ` with status ${record.response_status}`, resumableNote(record)]],
     ["Request", exact(`${record.method} ${record.path}`.trim())],
     ["Route", exact(record.route)],
     ["Operation ID", exact(record.id)],
     ["Scope", [exact(record.scope), element("span", ` from ${escapeInvisible(record.scope_source)}`, { class: "note" })]],
-    ["Key", exact(record.key)],
+    ["Key", [exact(record.key), hashNote(record)]],
     ["Namespace", exact(record.namespace)],
     ["Fingerprint", exact(record.fingerprint)],
     ["Expires", record.expires_at ? formatExpiry(record) : "Not while processing"],

@@ -2,11 +2,11 @@
 
 import { auditRow } from "/dashboard/audit.js";
 import { isRecordedError, openBulkDialog } from "/dashboard/change.js";
-import { button, byId, element, exact, formValues, numberCell, relativeTime, requestLine, sourceNote, wrapped } from "/dashboard/dom.js";
+import { button, byId, element, exact, formValues, hashNote, numberCell, relativeTime, requestLine, sourceNote, wrapped } from "/dashboard/dom.js";
 import { formatName, formatNumber, sourceName } from "/dashboard/format.js";
 import { similarFilters, UUID } from "/dashboard/input.js";
 import { getList, Listing } from "/dashboard/listing.js";
-import { formatExpiry, stateBadge } from "/dashboard/record.js";
+import { formatExpiry, resumableNote, stateBadge } from "/dashboard/record.js";
 import { follow, navigate } from "/dashboard/url.js";
 
 const NO_FILTER = { scope: "", scope_source: "", key: "", route: "", state: "", status: "", older_than: "" };
@@ -41,25 +41,26 @@ export function summaryRow(record) {
   const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
   const deadline = isRecordedError(record) ? element("span", ` until ${formatExpiry(record)}`, { class: "note" }) : null;
   return element("tr", [
-    element("td", open),
+    element("td", [open, resumableNote(record)]),
     element("td", requestLine(record)),
     element("td", [result, deadline]),
     element("td", wrapped(record.scope)),
-    element("td", wrapped(record.key), { class: "code" }),
+    element("td", [wrapped(record.key), hashNote(record)], { class: "code" }),
     element("td", relativeTime(record.started_at)),
   ]);
 }
 
 /**
- * Returns the rows of the search. If their scopes have several sources, equal values can be different callers. A bulk
- * change needs a filter, so only a list with a filter marks the rows that the change would leave out.
+ * Returns the rows of the search. Equal scopes from different sources are different callers, so the rows name their source
+ * if they have several, or if the search is for a scope. A bulk change needs a filter, so only a list with a filter marks
+ * the rows that the change would leave out.
  */
 function searchRows(listed) {
-  const hasSeveralSources = new Set(listed.map(sourceName)).size > 1;
+  const namesSources = records.filter.scope || new Set(listed.map(sourceName)).size > 1;
   const hasFilter = Object.values(records.filter).some(Boolean);
   return listed.map((record) => {
     const row = summaryRow(record);
-    if (hasSeveralSources) row.cells[3].append(sourceNote(record));
+    if (namesSources) row.cells[3].append(sourceNote(record));
     if (hasFilter && !records.wasAskedFor(record)) row.cells[0].append(element("span", " after your search", { class: "note" }));
     row.append(numberCell(formatNumber(record.attempts)), numberCell(formatNumber(record.replays)));
     return row;

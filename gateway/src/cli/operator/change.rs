@@ -3,7 +3,7 @@
 use oncekey_core::OperationId;
 use oncekey_store::{ActionResult, Operator, State, StoreError, StoreHandle};
 
-use crate::admin::changes::{Change, Position, RecordAction, explain};
+use crate::admin::changes::{Change, Position, RESUMABLE_ADVICE, RecordAction, explain};
 use crate::admin::session::Session;
 use crate::admin::view::RecordDetail;
 use crate::cli::arguments::{ChangeArguments, Selection};
@@ -38,7 +38,7 @@ pub(crate) async fn change(
     if let Some(seen) = &seen {
         change.note_seen(&seen.record);
     }
-    let including = describe_dangers(&change);
+    let (including, sources) = (describe_dangers(&change), describe_sources(&change));
 
     if options.dry_run {
         if let Some(id) = id {
@@ -52,7 +52,7 @@ pub(crate) async fn change(
         let as_state = target_state.map_or_else(String::new, |state| format!(" as {state}"));
         let verb = change.action.verb();
         console.note(&format!(
-            "Would {verb} {count}{as_state}{including}; nothing was changed. If applied: {retry_message}"
+            "Would {verb} {count}{sources}{as_state}{including}; nothing was changed. If applied: {retry_message}"
         ));
         return Ok(());
     }
@@ -61,7 +61,7 @@ pub(crate) async fn change(
     let question = match seen {
         Some(seen) => question_for_record(session, &seen, &change, operator).await?,
         None if id.is_some() || options.yes || change.matched.is_empty() => None,
-        None => Some(format!("{verb} {count}{including}?")),
+        None => Some(format!("{verb} {count}{sources}{including}?")),
     };
     if let Some(question) = &question
         && !console.confirm(question)?
@@ -77,8 +77,10 @@ pub(crate) async fn change(
     // After a store error, earlier batches are already applied, so report them before failing.
     refusals.for_each(|refusal| console.note(&refusal));
     print_ids(&change, false, console)?;
-    if change.matched.is_empty() && change.unattributed.is_empty() {
+    if change.has_found_nothing() {
         console.note("No record matches. A scope and a key must be exact, so check for spaces and quotes.");
+    } else if result.is_err() {
+        console.note(&format!("{} of {count} changed for certain, and others may have too.", change.changed.len()));
     } else if change.matched.len() != 1 || change.changed.len() != 1 {
         console.note(&format!("{} of {count} changed.", change.changed.len()));
     }
@@ -119,6 +121,12 @@ async fn read_if_possible(session: Session<'_>, id: OperationId) -> Result<Optio
     }
 }
 
+/// Names the scope sources of the records. Account 42 and partner 42 would otherwise look like one caller.
+fn describe_sources(change: &Change) -> String {
+    let names: Vec<_> = change.sources.iter().map(|source| escape(source)).collect();
+    if names.is_empty() { String::new() } else { format!(" (scope source: {})", names.join(", ")) }
+}
+
 /// Counts the records whose purge could repeat an operation that its client is still retrying.
 fn describe_dangers(change: &Change) -> String {
     let plural = if change.unfinished == 1 { "" } else { "s" };
@@ -142,7 +150,7 @@ async fn question_for_record(
     change: &Change,
     operator: &Operator,
 ) -> Result<Option<String>, StoreError> {
-    let id = seen.record.id;
+    let (id, sources) = (seen.record.id, describe_sources(change));
     if matches!(change.action, RecordAction::Purge) {
         let doubt = match seen.record.state {
             State::Unknown => format!("The outcome of {id} is unknown"),
@@ -150,12 +158,12 @@ async fn question_for_record(
             _ => return Ok(None),
         };
         return Ok(Some(format!(
-            "{doubt}, so a retry after the purge could make the operation take effect twice. Purge it?"
+            "{doubt}, so a retry after the purge could make the operation take effect twice. Purge it{sources}?"
         )));
     }
     // Ask before resolving a record again, because the operator may be working from an old list.
     let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(None) };
-    let question = format!("{}\n{id} has been resolved before. Resolve it again?", escape(&earlier.detail));
+    let question = format!("{}\n{id} has been resolved before. Resolve it again{sources}?", escape(&earlier.detail));
     Ok((session.store.predict(id, &change.command(operator)).await? == ActionResult::Done).then_some(question))
 }
 
@@ -177,6 +185,16 @@ fn print_ids(change: &Change, is_dry_run: bool, console: &mut Console<'_>) -> Re
             format_count(count)
         ));
         change.unattributed.iter().for_each(|id| console.note(&id.to_string()));
+    }
+    if let Some(count) = summary.resumable {
+        console.note(&format!("{} left out, which cannot become failed. {RESUMABLE_ADVICE}", format_count(count)));
+        change.resumable.iter().for_each(|id| console.note(&id.to_string()));
+    }
+    if let Some(count) = summary.steps {
+        console.note(&format!(
+            "{} of steps left out. A step's result is erased when its resumable operation is purged.",
+            format_count(count)
+        ));
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The `oncekey records list` command, which lists the records that match a filter.
 
-use oncekey_store::{Filter, StoreHandle};
+use oncekey_store::{Filter, StoreHandle, source_name};
 
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
@@ -26,7 +26,7 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
         let text = if console.json {
             render_json(&records, is_first_page)? + if next.is_none() { JSON_CLOSING } else { "" }
         } else {
-            render_table(&records, is_first_page, filter.recorded_errors)
+            render_table(&records, is_first_page, filter)
         };
         let stdout_is_open = console.print(&text)?;
         if !stdout_is_open || next.is_none() {
@@ -45,21 +45,30 @@ fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, Er
 /// Formats one page as a table. Client-controlled columns come last so that they cannot misalign
 /// the others.
 ///
-/// A recorded 5xx must be resolved before it expires, so `shows_expiry` puts that time in place of its start.
-fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool) -> String {
+/// A recorded 5xx must be resolved before it expires, so a list of those has that time in place of the start. A search by
+/// scope adds each record's source, because the same scope from another source is another caller.
+fn render_table(records: &[RecordView], is_first_page: bool, filter: &Filter) -> String {
+    let shows_expiry = filter.recorded_errors;
     let time = if shows_expiry { "EXPIRES" } else { "STARTED" };
-    let header = ["ID", "STATE", time, "STATUS", "ATTEMPTS", "REPLAYS", "ROUTE", "SCOPE", "KEY"].map(str::to_owned);
+    let source = |name: &str| if filter.scope.is_some() { escape(name) } else { String::new() };
+    let header = ["ID", "STATE", time, "STATUS", "ATTEMPTS", "REPLAYS", "ROUTE", "SCOPE", "KEY", &source("SOURCE")];
+    let header = header.map(str::to_owned);
     let rows = records.iter().map(|record| {
         [
             record.id.to_string(),
             record.state.to_string(),
             if shows_expiry { or_dash(record.expires_at.as_ref()) } else { record.started_at.clone() },
-            response_status(record),
+            if record.resumable && record.response_status.is_none() {
+                "resumable".to_owned()
+            } else {
+                response_status(record)
+            },
             or_dash(record.attempts),
             or_dash(record.replays),
             escape(&record.route),
             escape(&record.scope),
             escape(&record.key),
+            source(source_name(&record.scope_source)),
         ]
     });
     table(&is_first_page.then_some(header).into_iter().chain(rows).collect::<Vec<_>>())

@@ -268,6 +268,46 @@ async function bulkChangeOfTwoSources(page) {
   assert.deepEqual(await storedKeys(), ["partner"]);
 }
 
+/** After account 42 has been erased, a search for 42 finds only the partner. */
+async function dialogsNameSource(page) {
+  await order({ "X-Partner-Id": "42" }, "partner", 502);
+  await open(page);
+  await search(page, { scope: "42" }, 1);
+  await rows(page, "42 from header:X-Partner-Id").waitFor();
+  await page.locator("#bulk").click();
+  await waitForText(page, "#change-description", "scope source header:X-Partner-Id");
+  await screenshot(page, "source-in-bulk-dialog");
+  await page.locator("#change-cancel").click();
+
+  await rows(page).getByRole("button").click();
+  for (const action of ["resolve", "purge"]) {
+    await page.locator(`#${action}`).click();
+    await waitForText(page, "#change .details", "header:X-Partner-Id");
+    await screenshot(page, `source-in-${action}-dialog`);
+    await page.locator("#change-cancel").click();
+  }
+}
+
+/** The route reads its key from the member `invoice`. */
+async function freeTextKey(page) {
+  for (const scope of ["acc-1", "acc-2"]) await order(scope, "unused", 201, '{"invoice": "INV 2027/1"}');
+  await order("acc-1", "unused", 201, '{"invoice": "INV 2027/2"}');
+  await open(page);
+  await search(page, { key: "INV 2027/1" }, 2);
+  assert.match(await rows(page).first().innerText(), /sha256:text:\w+ \(hashed\)/);
+  await screenshot(page, "hashed-key", { fullPage: true });
+  await page.locator("#bulk").click();
+  await waitForText(page, "#change-result", "select a scope too");
+  await page.locator("#change-cancel").click();
+
+  await search(page, { scope: "acc-1", key: "INV 2027/1" }, 1);
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await apply(page);
+  await waitForText(page, "#audit tbody tr", "(hashed)");
+  assert.deepEqual([(await storedKeys("?scope=acc-1")).length, (await storedKeys("?scope=acc-2")).length], [1, 1]);
+}
+
 async function doubleClick(page) {
   for (const key of ["order-1", "order-2"]) await order("acc-1", key);
   await open(page);
@@ -319,4 +359,5 @@ module.exports = {
   purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, bulkChangeOfOutdatedList,
   bulkChangeOfLaterPages, bulkChangeAfterPoll, bulkChangeAfterChange, bulkChangeAfterLateOutcome, bulkChangeOfTwoSources,
   bulkChangeLeavesNewRecord, bulkChangeKeepsInput, bulkChangeAfterCrash, bulkChangeAfterColleague, doubleClick, lateResult, lostResult,
+  dialogsNameSource, freeTextKey,
 };

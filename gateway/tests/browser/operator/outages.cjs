@@ -95,4 +95,22 @@ async function outage(page) {
   await page.locator("#records-message").waitFor({ state: "hidden" });
 }
 
-module.exports = { stoppedGateway, lockedTable, hangingStore, outage };
+async function searchDuringOutage(page) {
+  await order("acc-1", "order-1");
+  await open(page);
+  await rows(page, "order-1").waitFor();
+  await page.route("**/api/v1/records?scope=*", (route) => route.fulfill({ status: 503 }));
+  await search(page, { scope: "acc-1" }, 0);
+  await waitForText(page, "#records-message", "HTTP 503");
+  await page.unrouteAll();
+
+  // The page repeats the search by itself. Only a record that appears after the first answer is new to the operator.
+  await rows(page, "order-1").waitFor();
+  await order("acc-1", "order-2");
+  await page.evaluate(() => document.dispatchEvent(new Event("recordschange")));
+  assert.match(await rows(page, "order-2").innerText(), /after your search/);
+  assert.doesNotMatch(await rows(page, "order-1").innerText(), /after your search/);
+  await screenshot(page, "search-during-outage", { fullPage: true });
+}
+
+module.exports = { stoppedGateway, lockedTable, hangingStore, outage, searchDuringOutage };

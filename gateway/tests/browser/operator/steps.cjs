@@ -83,5 +83,6 @@ async function delayAnswer(page, matches) {
 }
 
 module.exports = {
-  admin, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, storedKeys, token, unknownOrders, waitForText,
+  admin, dashboard, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, storedKeys, token, unknownOrders,
+  waitForText,
 };

@@ -1,7 +1,7 @@
 // The page shows what its URL names, from the latest answer, and marks what may be outdated.
 
 const assert = require("node:assert/strict");
-const { admin, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, token, unknownOrders, waitForText } = require("./steps.cjs");
+const { admin, dashboard, delayAnswer, field, open, order, poll, readToken, rows, screenshot, search, token, unknownOrders, waitForText } = require("./steps.cjs");
 
 async function lateRecord(page) {
   const first = await order("acc-1", "order-a");
@@ -193,6 +193,23 @@ async function auditLogAndSignOut(page) {
   await waitForText(page, "#audit-message", "No matching entries.");
 }
 
+async function escapeAtSignIn(page) {
+  const { id } = await order("acc-1", "order-1");
+  // Wait for the prompt without a locator. The browser counts a locator's script as a user's action, after which Escape
+  // closes only the dialog on top.
+  await page.addInitScript(() => {
+    new MutationObserver(() => document.querySelector("#token[open]") && console.log("prompt")).observe(document, { subtree: true, attributes: true });
+  });
+  await Promise.all([page.waitForEvent("console", (message) => message.text() === "prompt"), page.goto(`${dashboard}/?id=${id}`)]);
+  await page.keyboard.press("Escape");
+  await page.getByRole("textbox", { name: "Token" }).fill(token);
+  await page.keyboard.press("Enter");
+  await waitForText(page, "#record[open] .details", "order-1");
+  await screenshot(page, "escape-at-sign-in");
+  await page.keyboard.press("Escape");
+  await page.waitForURL((url) => url.search === "");
+}
+
 async function backAfterSignOut(page) {
   await order("acc-1", "order-1");
   await open(page);
@@ -246,5 +263,5 @@ async function auditLogNamesSource(page) {
 
 module.exports = {
   lateRecord, listFollowsStore, listKeepsPages, slowSignIn, slowSearch, longNames, urlHoldsView, threeOutcomes,
-  auditLogAndSignOut, backAfterSignOut, indentedBody, responseNotStored, auditLogNamesSource,
+  auditLogAndSignOut, backAfterSignOut, indentedBody, responseNotStored, auditLogNamesSource, escapeAtSignIn,
 };

@@ -162,6 +162,26 @@ async fn stops_at_record_limit_and_resumes() {
     assert_eq!((&second["matched"], &second["changed"], &second["has_more"]), (&json!(1), &json!(1), &json!(false)));
 }
 
+#[tokio::test(start_paused = true)]
+async fn interrupted_purge_never_says_that_nothing_was_changed() {
+    // The first batch commits. Then either its acknowledgement is late, or the second batch is refused.
+    for is_late in [true, false] {
+        let fixture = fixture().await;
+        for number in 0..150 {
+            fixture.unknown(&format!("k-{number}")).await;
+        }
+        let gate = fixture.store.hold_after(Op::Purge);
+        if !is_late {
+            gate.open();
+            fixture.store.fail_next(Op::Purge, Fault::NotApplied);
+        }
+        let detail = post_bulk(&fixture, "purge", &json!({"all": true})).await.detail();
+        assert!(detail.contains("others may have been changed") && !detail.contains("nothing"), "{detail}");
+        let left = fixture.get("/api/v1/records").await.json();
+        assert_eq!(left["records"].as_array().unwrap().len(), 50);
+    }
+}
+
 #[tokio::test]
 async fn store_failure_reports_progress_and_can_be_retried() {
     let fixture = fixture().await;

@@ -7,6 +7,7 @@ use oncekey_testkit::{
 };
 
 use super::application::Example;
+use super::resumable_records::{STEP_RESULTS, lose_checkout};
 use super::sql_records::{END_LEASES, lease_call, record_value_and_202};
 use super::{Sql, order};
 use crate::command::{
@@ -145,6 +146,35 @@ async fn purge_names_unfinished_operations_and_records_of_an_unknown_source() {
     dashboard.run_in_browser("unfinished_operation.cjs", &[], "unfinished-operation").await;
     assert_eq!(sql.count("oncekey.idempotency_keys").await, 1);
     assert_eq!(sql.count("oncekey.idempotency_keys WHERE idempotency_key = 'long-path'").await, 1);
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn marks_a_resumable_operation_and_does_not_resolve_it_as_failed() {
+    let store = migrated(postgres_url().await);
+    let sql = Sql::connect(&store).await;
+    sql.execute(&format!("SELECT {}", lease_call("default", "at-most-once"))).await;
+    lose_checkout(&sql, "acc-1", "cart-1").await;
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NAMESPACE", "default")]).await;
+    dashboard.run_in_browser("resumable_operation.cjs", &[], "resumable-operation").await;
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE state = 'failed' AND first_token IS NULL").await, 1);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE state = 'failed'").await, 1);
+}
+
+#[tokio::test]
+async fn admin_api_refuses_to_fail_a_resumable_operation_and_erases_its_steps() {
+    let store = migrated(postgres_url().await);
+    let sql = Sql::connect(&store).await;
+    let path = format!("/api/v1/records/{}", lose_checkout(&sql, "acc-1", "cart-1").await);
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_NAMESPACE", "default")]).await;
+    assert_eq!(dashboard.send(TestRequest::get(&path)).await.json()["resumable"], true);
+    let refusal = dashboard.send(TestRequest::post(format!("{path}/resolve")).json(r#"{"as":"failed"}"#)).await;
+    assert_eq!(refusal.status, 409);
+    assert!(refusal.json()["detail"].as_str().expect("detail").contains("completed with a 4xx"), "{refusal:?}");
+
+    let purge = TestRequest::post("/api/v1/records/purge").json(r#"{"filter":{"scope":"acc-1"}}"#);
+    assert_eq!(dashboard.send(purge).await.json()["changed"], 1);
+    assert_eq!(sql.count(STEP_RESULTS).await, 0);
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use crate::server::postgres_url;
 
 const CLAIM: &str = "oncekey.claim('acc-1', 'order-1', sha256('order'), route => '/orders')";
 
-fn succeed(store: &str, arguments: &[&str]) -> String {
+pub(super) fn succeed(store: &str, arguments: &[&str]) -> String {
     let output = run(&[arguments, &["--store", store]].concat());
     assert!(output.status.success(), "{arguments:?}: {output:?}");
     stdout(&output).to_owned()
@@ -145,7 +145,7 @@ async fn lease(sql: &Sql, key: &str) -> (String, String) {
     (row.get(0), row.get(1))
 }
 
-async fn migrated() -> (String, Sql) {
+pub(super) async fn migrated() -> (String, Sql) {
     let store = postgres_url().await;
     succeed(&store, &["migrate"]);
     let sql = Sql::connect(&store).await;
@@ -205,4 +205,39 @@ async fn stats_claim_no_level_for_an_application_without_a_gateway() {
     let (store, _sql) = migrated().await;
     let stats = succeed(&store, &["stats"]);
     assert!(stats.contains("\ndurability  ") && !stats.contains("at_most_once"), "{stats}");
+}
+
+#[tokio::test]
+async fn key_that_is_free_text_is_found_as_it_was_sent() {
+    let (store, sql) = migrated().await;
+    let hash = "'sha256:text:' || encode(sha256('INV 2027/1'), 'hex')";
+    for scope in ["acc-1", "acc-2"] {
+        let claim = format!("oncekey.claim('{scope}', {hash}, sha256(''))");
+        sql.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{{}}', '') FROM {claim}")).await;
+    }
+    let stored: String = sql.client.query_one(&format!("SELECT {hash}"), &[]).await.expect("hash").get(0);
+    for key in ["INV 2027/1", &stored] {
+        assert!(succeed(&store, &["records", "show", "--scope", "acc-1", "--key", key]).contains(&stored));
+        assert_eq!(succeed(&store, &["records", "list", "--key", key]).matches(&stored).count(), 2);
+        assert_failure(
+            &run(&["records", "purge", "--key", key, "--yes", "--store", &store]),
+            EXIT_USAGE,
+            &["select a scope too"],
+        );
+    }
+    succeed(&store, &["records", "purge", "--scope", "acc-1", "--key", "INV 2027/1", "--yes"]);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE scope = 'acc-2'").await, 1);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 1);
+    assert!(succeed(&store, &["records", "audit", "--key", "INV 2027/1"]).contains("purge"));
+}
+
+#[tokio::test]
+async fn search_and_change_by_scope_name_the_source() {
+    let (store, sql) = migrated().await;
+    lease(&sql, "order-1").await;
+    sql.execute(END_LEASES).await;
+    let listed = succeed(&store, &["records", "list", "--scope", "acc-1"]);
+    assert_eq!(listed.lines().filter_map(|line| line.rsplit(' ').next()).collect::<Vec<_>>(), ["SOURCE", "sql"]);
+    let purge = run(&["records", "purge", "--scope", "acc-1", "--store", &store]);
+    assert_failure(&purge, EXIT_USAGE, &["Purge 1 record (scope source: sql)"]);
 }

@@ -415,8 +415,12 @@ pub async fn reclaim_of_purged_record_is_first_attempt(fixture: Fixture) {
 async fn delete(fixture: &Fixture, id: OperationId, expected: Expected) -> bool {
     let change = AuditChange::Sweep { deleted: 1, marked_unknown: 0 };
     let audit = Some(AuditEntry { at: fixture.now(), operator: samples::operator("delete"), change });
-    let applied =
-        fixture.other.backend().update(vec![Update { id, expected, put: None, audit }]).await.expect("update");
+    let applied = fixture
+        .other
+        .backend()
+        .update(vec![Update { audit, ..Update::new(id, expected, None) }])
+        .await
+        .expect("update");
     let log = fixture.store.audit_log(&AuditFilter::default(), None, 10).await.expect("read audit log");
     assert_eq!(log.entries.len(), usize::from(applied[0]));
     assert_eq!(fixture.store.get(id).await.expect("read").is_none(), applied[0]);

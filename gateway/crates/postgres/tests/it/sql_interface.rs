@@ -145,6 +145,7 @@ async fn store_reads_the_resolution_as_one_of_its_own() {
         filter: None,
         versions: None,
         may_correct: true,
+        steps: oncekey_store::Steps::new(),
         operator: samples::operator("call"),
     };
     for (arguments, reason, same, opposite) in [
@@ -176,23 +177,23 @@ async fn store_reads_the_resolution_as_one_of_its_own() {
 #[tokio::test]
 async fn no_attempt_changes_an_operation_that_the_store_resolved() {
     let completed = Resolution::Completed { response: samples::response("resolved"), token: samples::token() };
-    for resolution in [Resolution::Failed, completed] {
-        let (db, store, _database) = open(Target::Postgres15).await;
-        let claim = lose(&db, true).await;
-        assert_eq!(store.resolve(only_id(&store).await, resolution).await.unwrap(), ActionResult::Done);
-        let record = async || select_text(&db, "SELECT k::text FROM oncekey.idempotency_keys AS k").await;
-        let resolved = record().await;
-        for call in [
-            "_complete_any_attempt(id, first_token, 201, '', 'late')",
-            &format!("finish({claim}, 'completed', 201)"),
-            &format!("finish({claim}, 'unknown')"),
-            &format!("finish({claim}, 'released')"),
-            "_abandon(id, first_token)",
-            "_resume(id, fingerprint, '1 hour')",
-        ] {
-            db.execute(&format!("SELECT oncekey.{call} FROM oncekey.idempotency_keys")).await;
-            assert_eq!(record().await, resolved, "{call}");
-        }
+    let (db, store, _database) = open(Target::Postgres15).await;
+    let claim = lose(&db, true).await;
+    let id = only_id(&store).await;
+    assert_eq!(store.resolve(id, Resolution::Failed).await.unwrap(), ActionResult::Resumable);
+    assert_eq!(store.resolve(id, completed).await.unwrap(), ActionResult::Done);
+    let record = async || select_text(&db, "SELECT k::text FROM oncekey.idempotency_keys AS k").await;
+    let resolved = record().await;
+    for call in [
+        "_complete_any_attempt(id, first_token, 201, '', 'late')",
+        &format!("finish({claim}, 'completed', 201)"),
+        &format!("finish({claim}, 'unknown')"),
+        &format!("finish({claim}, 'released')"),
+        "_abandon(id, first_token)",
+        "_resume(id, fingerprint, '1 hour')",
+    ] {
+        db.execute(&format!("SELECT oncekey.{call} FROM oncekey.idempotency_keys")).await;
+        assert_eq!(record().await, resolved, "{call}");
     }
 }
 

@@ -101,7 +101,10 @@ pub(crate) async fn update<'a, T>(
 }
 
 /// See [`oncekey_store::Store::update`].
-pub(crate) async fn apply(client: &RedisClient, Update { id, expected, put, audit }: &Update) -> Result<bool, Error> {
+pub(crate) async fn apply(
+    client: &RedisClient,
+    Update { id, expected, put, audit, .. }: &Update,
+) -> Result<bool, Error> {
     let reading = match expected {
         // The record is usually absent, so skip the read. The script returns it if it does exist.
         Expected::Absent => Reading { id: *id, now: Timestamp::from_micros(0), found: None },

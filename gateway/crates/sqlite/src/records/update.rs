@@ -23,7 +23,7 @@ pub(crate) fn apply(
     update: &Update,
     now: Timestamp,
 ) -> Result<bool, Error> {
-    let Update { id, expected, put, audit } = update;
+    let Update { id, expected, put, audit, .. } = update;
     let (token, state) = expected.version().map(|(token, state, _)| (token.as_bytes(), state.name())).unzip();
     let ended = expected.version().and_then(|(.., ended)| ended).map(Timestamp::as_micros);
     let params = params![id.as_bytes(), namespace.as_str(), token, state, now.as_micros(), ended];

@@ -13,6 +13,7 @@ use tempfile::NamedTempFile;
 use super::{faulty_fixture, fixture, insert_record, records, state, try_records, try_records_on};
 use crate::error::ExitStatus;
 
+const SOURCE: &str = "(scope source: header:X-Account-Id)";
 const RETRY_HINT: &str = "The next retry of the same request executes again.";
 const PURGE_HINT: &str = "The next request with a purged key executes as a new operation.";
 
@@ -116,7 +117,7 @@ async fn dry_run_lists_records_without_changes() {
         assert_eq!(output.json(), expected);
         assert_eq!(
             output.stderr,
-            format!("Would resolve 1 record as failed; nothing was changed. If applied: {RETRY_HINT}\n")
+            format!("Would resolve 1 record {SOURCE} as failed; nothing was changed. If applied: {RETRY_HINT}\n")
         );
 
         let output = records(&fixture, &format!("purge {selection} --dry-run")).await;
@@ -124,7 +125,7 @@ async fn dry_run_lists_records_without_changes() {
         assert_eq!(
             output.stderr,
             format!(
-                "Would purge 1 record, including 1 with an unknown outcome; nothing was changed. If applied: {PURGE_HINT}\n"
+                "Would purge 1 record {SOURCE}, including 1 with an unknown outcome; nothing was changed. If applied: {PURGE_HINT}\n"
             )
         );
     }
@@ -143,7 +144,8 @@ async fn filter_requires_confirmation() {
     for input in ["", "\n", "n\n", "yessir\n"] {
         let output = try_records(&fixture, "purge --all", Some(input)).await;
         assert_eq!(output.status, ExitStatus::Failed, "{input:?}");
-        assert_eq!(output.streams(), ("", "Purge 1 record, including 1 with an unknown outcome? [y/N] "), "{input:?}");
+        let question = format!("Purge 1 record {SOURCE}, including 1 with an unknown outcome? [y/N] ");
+        assert_eq!(output.streams(), ("", &*question), "{input:?}");
     }
     assert_eq!(state(&fixture, id).await, Some(State::Unknown));
 
@@ -192,7 +194,10 @@ async fn store_failure_reports_partial_progress() {
     let output = try_records(&fixture, "purge --all --yes", None).await;
     assert_eq!(output.status, ExitStatus::Unavailable);
     assert_eq!(output.stdout.lines().count(), 100);
-    assert!(output.stderr.starts_with("100 of 101 records changed.\n"), "{output:?}");
+    assert!(
+        output.stderr.starts_with("100 of 101 records changed for certain, and others may have too.\n"),
+        "{output:?}"
+    );
     assert_eq!(state(&fixture, ids[0]).await, Some(State::Unknown));
 }
 

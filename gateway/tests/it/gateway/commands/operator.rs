@@ -47,6 +47,9 @@ scenarios! {
     chromium_bulk_change_spares_what_the_list_added_by_itself: "bulkChangeAfterPoll",
     chromium_bulk_change_spares_what_a_reload_after_a_change_added: "bulkChangeAfterChange",
     chromium_bulk_change_needs_one_scope_source: "bulkChangeOfTwoSources",
+    chromium_rows_and_dialogs_name_the_only_scope_source: "dialogsNameSource",
+    chromium_first_answer_to_a_failed_search_is_not_after_it: "searchDuringOutage",
+    chromium_shared_link_survives_escape_at_the_sign_in: "escapeAtSignIn",
     chromium_bulk_change_counts_what_it_has_left: "bulkChangeLeavesNewRecord",
     chromium_bulk_change_warns_if_a_colleague_was_faster: "bulkChangeAfterColleague",
     chromium_bulk_change_keeps_its_input_while_it_lists_pages: "bulkChangeKeepsInput",
@@ -83,6 +86,15 @@ async fn chromium_bulk_change_spares_a_late_outcome_on_a_later_page() {
         upstream.open_gate("late");
     }
     assert_succeeds(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_finds_and_purges_a_key_that_is_free_text() {
+    let upstream = CountingUpstream::start().await;
+    let settings = format!("{SETTINGS}[[route]]\npath = '/orders'\nkey_from = ['json:/invoice']\n");
+    let gateway = Gateway::start_with_env(&TOKENS, &upstream.url(), &settings).await;
+    assert_succeeds(start_browser(&gateway, "freeTextKey")).await;
 }
 
 #[tokio::test]
