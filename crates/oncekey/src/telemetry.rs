@@ -27,7 +27,55 @@ pub(crate) fn declare_build() {
     report!(gauge!("oncekey_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1));
 }
 
-pub(crate) fn count_request(route: &Arc<str>, outcome: &'static str) {
+/// How a request or a consumer's call has ended. It is the label `outcome` of `oncekey_requests_total`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RequestOutcome {
+    Executed,
+    Replayed,
+    Waited,
+    InProgress,
+    Accepted,
+    KeyReused,
+    Failed,
+    Unknown,
+    StoreError,
+    Rejected,
+    NoKey,
+}
+
+impl RequestOutcome {
+    /// Returns the outcome of a request that gets a problem.
+    pub(crate) const fn of_problem(code: Code) -> Self {
+        match code {
+            Code::InProgress => Self::InProgress,
+            Code::KeyReused => Self::KeyReused,
+            Code::NotCommitted => Self::Failed,
+            Code::OutcomeUnknown => Self::Unknown,
+            Code::ResponseNotStored => Self::Replayed,
+            Code::StoreUnavailable => Self::StoreError,
+            _ => Self::Rejected,
+        }
+    }
+
+    const fn label(self) -> &'static str {
+        match self {
+            Self::Executed => "executed",
+            Self::Replayed => "replayed",
+            Self::Waited => "waited",
+            Self::InProgress => "in_progress",
+            Self::Accepted => "accepted",
+            Self::KeyReused => "key_reused",
+            Self::Failed => "failed",
+            Self::Unknown => "unknown",
+            Self::StoreError => "store_error",
+            Self::Rejected => "rejected",
+            Self::NoKey => "no_key",
+        }
+    }
+}
+
+pub(crate) fn count_request(route: &Arc<str>, outcome: RequestOutcome) {
+    let outcome = outcome.label();
     report!(counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(1));
 }
 
@@ -43,7 +91,8 @@ pub(crate) fn declare_route(route: &Arc<str>) {
 
 /// Like [`declare_route`], for the counters that also apply without HTTP.
 pub(crate) fn declare_outcomes(route: &Arc<str>) {
-    for outcome in ["executed", "replayed", "waited", "in_progress", "accepted", "key_reused"] {
+    use RequestOutcome::{Accepted, Executed, InProgress, KeyReused, Replayed, Waited};
+    for outcome in [Executed, Replayed, Waited, InProgress, Accepted, KeyReused].map(RequestOutcome::label) {
         report!(counter!("oncekey_requests_total", "route" => Arc::clone(route), "outcome" => outcome).increment(0));
     }
     report!(counter!("oncekey_store_errors_total").increment(0));
@@ -55,19 +104,6 @@ pub(crate) fn count_problems(route: &Arc<str>, code: Code, count: u64) {
 
 pub(crate) fn count_failed_attempts(route: &Arc<str>, count: u64) {
     report!(counter!("oncekey_failed_attempts_total", "route" => Arc::clone(route)).increment(count));
-}
-
-/// Returns the `outcome` label of a request that gets a problem.
-pub(crate) fn problem_outcome(code: Code) -> &'static str {
-    match code {
-        Code::InProgress => "in_progress",
-        Code::KeyReused => "key_reused",
-        Code::NotCommitted => "failed",
-        Code::OutcomeUnknown => "unknown",
-        Code::ResponseNotStored => "replayed",
-        Code::StoreUnavailable => "store_error",
-        _ => "rejected",
-    }
 }
 
 /// Measures one call to the database, such as `claim`.
