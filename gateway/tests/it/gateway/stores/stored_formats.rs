@@ -26,10 +26,11 @@ use crate::exactly_once::Sql;
 use crate::gateway::harness::Gateway;
 
 /// The name and digest of each set. Add a line for each format, and never change an existing one.
-const SETS: [(&str, &str); 3] = [
+const SETS: [(&str, &str); 4] = [
     ("format-1", "822bef746e98e8a55a398af7bbf895a4f5d4a9bfac08aebf39cd2eb13d19207c"),
     ("format-2", "b0e67720b83a85590d1063f63748729be6935ff576e478bbe04f65b6056c15af"),
     ("format-3", "4045a72032f3b85e901633e3ef61bb1393f3d06ab5fdc5beb05bc04c8415a04a"),
+    ("format-4", "49df72e39ca0407367504cd0abef620b45d3f5272599f98b15cd14803f1a4c7e"),
 ];
 
 /// Parts of the SQL functions, after and before each optimization that has no `Upgrade`. Callers get the same results
