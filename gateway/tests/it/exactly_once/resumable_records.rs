@@ -9,6 +9,7 @@ use super::application::Example;
 use super::sql_records::{END_LEASES, lease_call, migrated, succeed};
 use super::{Sql, order};
 use crate::command::{assert_failure, run, stderr, stdout_json};
+use crate::server::postgres_url;
 
 /// The records of the steps that still have their result.
 pub(super) const STEP_RESULTS: &str = r#"oncekey.idempotency_keys WHERE response_body = '"pm_visa"'"#;
@@ -96,10 +97,26 @@ async fn purge_erases_the_steps_of_only_the_operations_that_it_deletes() {
     assert_eq!(sql.count(STEP_RESULTS).await, 103);
     succeed(&store, &["records", "purge", "--scope", "acc-1", "--yes"]);
     assert_eq!(sql.count(STEP_RESULTS).await, 2);
+    let repeated = records(&store, &["purge", "--scope", "acc-1", "--yes"]);
+    assert!(stderr(&repeated).contains("1 record skipped") && !stderr(&repeated).contains("No record"), "{repeated:?}");
     succeed(&store, &["records", "purge", &other, "--yes"]);
     assert_eq!(sql.count(&format!("{STEP_RESULTS} AND scope LIKE '%{running}%'")).await, 1);
     let erased = "route = 'step' AND response_body = '' AND fingerprint <> sha256('')";
     assert_eq!(sql.count(&format!("oncekey.idempotency_keys WHERE {erased}")).await, 102);
+}
+
+#[tokio::test]
+async fn copied_operation_stays_resumable() {
+    let ((source, sql), store) = (migrated().await, postgres_url().await);
+    let id = lose_checkout(&sql, "acc-1", "cart-1").await;
+    assert!(run(&["copy", "--from", &source, "--to", &store]).status.success());
+    let copy = Sql::connect(&store).await;
+    let select = "SELECT first_token::text FROM oncekey.idempotency_keys WHERE first_token IS NOT NULL";
+    let first_token: String = sql.client.query_one(select, &[]).await.expect("token").get(0);
+    assert_eq!(copy.count(&format!("oncekey.idempotency_keys WHERE first_token = '{first_token}'")).await, 1);
+    assert_failure(&records(&store, &["resolve", &id, "--as", "failed"]), 1, &["is resumable"]);
+    succeed(&store, &["records", "purge", "--all", "--yes"]);
+    assert_eq!(copy.count(STEP_RESULTS).await, 0);
 }
 
 #[tokio::test]
