@@ -74,6 +74,9 @@ impl Oncekey {
     /// Returns the tower layer. All layers from one instance share their state.
     ///
     /// Authentication must run before this layer, because a replay does not reach the inner service.
+    ///
+    /// If a request passes through two oncekey layers with the same store, namespace and scope, only the outer layer
+    /// claims the key, so the outer layer's route options apply.
     pub fn layer(&self) -> IdempotencyLayer {
         self.layer.clone()
     }
@@ -214,8 +217,10 @@ impl OncekeyBuilder {
     /// Validates the configuration, registers this process with the store and starts the
     /// background tasks. See [`BuildError`] for the possible failures.
     ///
-    /// Requires a Tokio runtime. If you use a metrics recorder, install it first. Dropping the
-    /// future may leave the heartbeat running until the runtime stops.
+    /// If you use a metrics recorder, install it first. The recorder must use `metrics` 0.25, as
+    /// `metrics-exporter-prometheus` 0.19 does.
+    ///
+    /// Requires a Tokio runtime. Dropping the future may leave the heartbeat running until the runtime stops.
     pub async fn build(mut self) -> Result<Oncekey, BuildError> {
         if self.routes.is_empty() {
             self = self.route(Route::all());

@@ -71,6 +71,8 @@
 //! - A handler runs to completion even if its client disconnects. The [`Attempt`] request extension
 //!   holds the operation ID and the attempt number.
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
+//! - Processes with the same store and namespace share their records, which the CLI's `oncekey records` commands can
+//!   list and resolve.
 //! - On a transactional route, the handler commits its rows and its response in one PostgreSQL
 //!   transaction, so a crash leaves no unknown outcome. See [`Route::transactional`].
 //!
@@ -103,7 +105,8 @@
 //! - `postgres`: a store shared by multiple nodes, and transactional routes.
 //! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
 //! - `aws-lc-rs`: the cryptography for TLS to PostgreSQL and Redis. Leave it off if your application has another
-//!   rustls provider, such as `ring`, and install that as the process's default before you open a store.
+//!   rustls provider, such as `ring`, and install that as the process's default before you open a store. With
+//!   `?sslmode=disable` in its URL, PostgreSQL needs no provider.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
 //! `sqlite`, `aws-lc-rs` and `encryption` compile C code. The memory store is always available.

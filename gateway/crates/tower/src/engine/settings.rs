@@ -14,7 +14,16 @@ pub struct Settings {
     /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
     ///
     /// After a node crashes, retries of its operations wait up to this long. A node that is paused, or cannot reach the
-    /// store, for longer than this is treated as dead. Defaults to 30 seconds.
+    /// store, for longer than this is treated as dead. The lease does not limit how long a handler may run. Defaults to
+    /// 30 seconds.
+    ///
+    /// A shorter lease needs more heartbeats, and makes it more likely that a pause or an outage is mistaken for a
+    /// crash. Such a mistake affects the requests that the paused node is running:
+    ///
+    /// - On a transactional route, a retry takes over, and the first attempt can no longer commit. The handler runs
+    ///   twice, but commits only once. If the pause comes between `oncekey.complete` and the commit, the retry waits
+    ///   until PostgreSQL aborts the first attempt's transaction for being idle for 30 seconds.
+    /// - On any other route, retries get 504 `outcome-unknown` until the node records its response.
     pub node_lease: Duration,
     /// How long a completed record may be replayed from memory. Zero disables the cache. Defaults to 1 second.
     pub replay_cache_ttl: Duration,
