@@ -84,7 +84,7 @@ fn check(sample: &Sample) -> Result<(), String> {
             require(RUST_SOURCES.iter().any(has_sample), "not an excerpt of tested code")
         }
         // `cargo xtask dist --check` renders this file.
-        "yaml" if page.ends_with("kubernetes.md") => {
+        "yaml" if page.ends_with("gateway/deployment.md") => {
             require(read("deploy/helm/tests/postgres.yaml").ends_with(code), "not the tested Helm values")
         }
         // The compatibility suite runs all SQL, and `python/tests/docs/test_guides.py` checks all Python.

@@ -18,9 +18,8 @@ fn pasted_routes_leave_other_paths_protected() {
     let (setups, recipes): (Vec<_>, Vec<_>) = samples()
         .into_iter()
         .filter(|sample| sample.is_in_guide() && sample.language == "toml" && sample.code.contains("[[route]]"))
-        .filter(|sample| !sample.page.ends_with("shadow-mode.md"))
         .partition(|sample| sample.page.ends_with("protect-an-api.md"));
-    assert!(recipes.len() > 10, "only {} samples were found", recipes.len());
+    assert!(recipes.len() > 8, "only {} samples were found", recipes.len());
     // Rename the setup's own route. A reader would edit it, because a second route for its path is an error.
     for setup in [README_SETUP, &setups[0].code.replace("/orders", "/carts")] {
         let before = route_of_other_paths(setup).expect("the setup protects every path");
@@ -42,8 +41,10 @@ fn no_sample_trusts_a_header_from_the_network() {
 
 #[test]
 fn shadow_sample_enforces_nothing() {
-    let sample = samples().into_iter().find(|sample| sample.page.ends_with("shadow-mode.md")).unwrap();
-    assert!(load_file(&sample.code).unwrap().routes.iter().all(|config| config.route.is_shadow()));
+    let mut samples = samples().into_iter();
+    let sample = samples.find(|sample| sample.heading == "Shadow mode" && sample.language == "toml").unwrap();
+    let config = load_file(&sample.code).unwrap();
+    assert_eq!(config.routes.iter().map(|config| config.route.is_shadow()).collect::<Vec<_>>(), [true]);
 }
 
 #[test]

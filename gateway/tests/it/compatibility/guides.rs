@@ -2,7 +2,7 @@
 //!
 //! `example(guide, heading, language)` returns a code block from the book.
 
-use oncekey_testkit::{TestRequest, free_address};
+use oncekey_testkit::{TestRequest, docs, free_address};
 use serde_json::json;
 
 use super::applications::{Application, Framework};
@@ -31,12 +31,21 @@ async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, si
     request.header(&header, if signature == Signature::Genuine { &genuine } else { "forged" }).json(body)
 }
 
+/// Returns the guide's route for Stripe, with another sender's path, and its `key_from` from the guide's table.
+fn route_for(sender: &str) -> String {
+    let page = docs::read("docs/gateway/webhooks.md");
+    let row = page.lines().find(|line| line.starts_with(&format!("| {sender} |"))).expect(sender);
+    let key_from = row.split('`').nth(1).expect("the row has a `key_from`");
+    let route = example("gateway/webhooks", "Stripe", "toml");
+    route.replace("stripe", &sender.to_lowercase()).replace(r#"["json:/id"]"#, key_from)
+}
+
 #[tokio::test]
 #[ignore = "needs Node.js"]
 async fn webhooks_execute_until_one_delivery_succeeds() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
-    let routes = ["Stripe", "GitHub", "YooKassa"].map(|heading| example("gateway/webhooks", heading, "toml"));
+    let routes = [example("gateway/webhooks", "Stripe", "toml"), route_for("GitHub"), route_for("YooKassa")];
     let url = format!("http://{address}");
     let gateway = Gateway::start(&url, &routes.concat()).await;
     let peer = gateway.start_peer(&url, &format!("defaults.duplicate_wait = '0s'\n{}", routes.concat())).await;
@@ -146,8 +155,7 @@ async fn status_lists_decide_what_a_retry_does() {
 #[tokio::test]
 async fn uploads_and_streams_over_the_default_limits_are_replayed() {
     const SIZE: usize = 1100 * 1024;
-    let routes =
-        ["Uploads", "Streamed responses"].map(|heading| example("gateway/uploads-and-streaming", heading, "toml"));
+    let routes = ["Uploads", "Streamed responses"].map(|heading| example("gateway/async-operations", heading, "toml"));
     let (upstream, gateway) = setup(&routes.concat()).await;
     let stream = TestRequest::post("/completions").scope("acc-1").key("stream");
     let stream = stream.header("x-test-framing", "chunked").header("x-test-body-bytes", &SIZE.to_string());

@@ -32,14 +32,13 @@ async fn postgres_setup_leads_to_exactly_once() {
     server.execute("shop", &setup[0].code).await.unwrap();
     let settings = example("gateway/protect-an-api", "Write the configuration", "toml");
     let mut gateway = Gateway::on_store(&url("oncekey"), &upstream, &settings).await;
+    // The guide for transactional routes sends its reader to these grants, which the schema's owner runs.
+    let grants = example("sql/interface", "Install", "sql");
+    server.execute("shop", &format!("SET ROLE oncekey; {grants}")).await.unwrap();
     for block in blocks {
-        let role = if block.page.ends_with("exactly-once.md") { "oncekey" } else { "postgres" };
         // A reader fills in an operation's ID, and PostgreSQL would reject the placeholder.
         let code = block.code.replace("'ID'", "gen_random_uuid()");
-        server
-            .execute("shop", &format!("SET ROLE {role}; {code}"))
-            .await
-            .unwrap_or_else(|error| panic!("{block:?}: {error}"));
+        server.execute("shop", &code).await.unwrap_or_else(|error| panic!("{block:?}: {error}"));
     }
     let check = gateway.run_cli(&["check", "--config", gateway.config_file(), "--upstream", &upstream]);
     assert!(check.status.success(), "{}", stdout(&check));

@@ -1,5 +1,5 @@
 //! A spike of orders meets uvicorn's limit or SQLAlchemy's pool timeout, with and without the advice in
-//! `docs/operations/unknown-outcomes.md#prevent-blocked-keys-in-a-traffic-spike`.
+//! `docs/gateway/running.md#prevent-blocked-keys-in-a-traffic-spike` and `docs/python/production.md`.
 //!
 //! A table lock holds the handlers until every other request has been turned away, so the machine's speed does not matter.
 

@@ -1,7 +1,7 @@
 //! Guarantee levels on PostgreSQL: `assume_guarantee` and changes at run time.
 //!
 //! The gateway derives its guarantee level from the server's durability settings; see
-//! `docs/gateway/guarantee-levels.md`. If it cannot read one of them, the operator can set
+//! `docs/gateway/choose-a-store.md`. If it cannot read one of them, the operator can set
 //! `assume_guarantee`.
 
 use oncekey_testkit::{CountingUpstream, PostgresServer};

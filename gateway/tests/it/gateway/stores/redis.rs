@@ -1,7 +1,7 @@
 //! The gateway on Redis: guarantee levels and startup checks.
 //!
 //! The gateway derives its guarantee level from the server's durability settings; see
-//! `docs/gateway/guarantee-levels.md`. If it cannot read one of them, the operator can set
+//! `docs/gateway/choose-a-store.md`. If it cannot read one of them, the operator can set
 //! `assume_guarantee`.
 
 use oncekey_testkit::CountingUpstream;
