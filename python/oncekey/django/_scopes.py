@@ -46,8 +46,21 @@ def visitor(request: Any) -> Scope | None:
     Unlike the user's ID or the session key, this ID stays the same if the view calls Django's `login` or `logout`, so a
     retry still finds its operation. Users who share a browser therefore share a scope.
 
-    A caller who is signed in by anything other than the session gets the scope of `authenticated_user` instead, because
-    one client can hold the tokens of many accounts. `docs/python/django-guests.md` says when the scope changes.
+    One client can hold the tokens of many accounts, so the scope depends on how the caller is authenticated:
+
+    - A guest, or a user who is signed in through Django's session, gets the browser's scope.
+    - A user with a token in the `Authorization` header gets the scope of `authenticated_user`, even with a session.
+    - So does a user who is authenticated in another way, such as a JWT cookie, unless that user is also signed in
+      through the session.
+
+    **If the scope changes between two attempts, the retry runs the view again.** Even in one browser, that happens if a
+    guest receives a token and sends it with the retry, or if the session of a user with a JWT cookie begins or ends.
+
+    If the browser has no visitor cookie yet, its ID is derived from the session cookie. For a guest with neither
+    cookie, this function returns None.
+
+    A caller whom `authenticated_user` does not find counts as a guest. If you identify users with a scope function of
+    your own, call that first, as in `ninja_scope(request) or visitor(request)`.
     """
     user = authenticated_user(request)
     browser = visitor_id(request)
