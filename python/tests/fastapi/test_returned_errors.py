@@ -15,6 +15,7 @@ import anyio.to_thread
 import httpx
 import pytest
 from fastapi import BackgroundTasks, Depends, FastAPI, Header, HTTPException, Response
+from fastapi.responses import JSONResponse
 from fastapi.testclient import TestClient
 from packaging.version import Version
 from sqlalchemy import Engine, NullPool, create_engine, event, text
@@ -99,10 +100,11 @@ def test_guide_keeps_the_row_of_a_declined_payment(
     app = FastAPI()
     app.state.engine = engine
     idempotency.init_app(app)
-    names = {"app": app, "idempotency": idempotency, "get_db": get_db, "Db": Db, "Depends": Depends, "Any": Any}
+    names: dict[str, Any] = {"Db": Db, "JSONResponse": JSONResponse}
     names |= {"PaymentRow": lambda cents, status: Entry(name=status), "debit_wallet": no_funds}
     names["commit_or_flush"] = commit_or_flush
-    exec(samples(DOCS / "python/sqlalchemy-checklist.md", "Keep the writes of an error")[0], names)
+    exec(samples(DOCS / "python/sqlalchemy-checklist.md", "Errors and early returns")[0], names)
+    app.post("/payments", dependencies=[Depends(idempotency.transactional(get_db))])(names["create_payment"])
     response = TestClient(app).post("/payments?cents=1200", headers={} if protection == "no key" else KEY)
     assert (response.status_code, "oncekey-outcome" in response.headers) == (402, False)
     assert (database.entries("key"), count_warnings(caplog)) == (["declined"], 0)

@@ -20,7 +20,6 @@ from starlette.routing import Mount
 
 import oncekey
 from oncekey.fastapi import Idempotency
-from tests.support.docs import DOCS, samples
 from tests.support.fastapi_routes import (
     KEY,
     Db,
@@ -28,7 +27,6 @@ from tests.support.fastapi_routes import (
     account,
     create_order,
     dependency,
-    get_session,
     post_twice,
     protect,
     send_twice,
@@ -96,10 +94,12 @@ def test_guides_last_resort_replays_what_a_route_class_has_changed(database: Dat
     app, idempotency = FastAPI(), Idempotency(engine, scope=account)
     app.state.engine, app.router.route_class = engine, MaskingRoute
     idempotency.init_app(app)
-    names = {"app": app, "idempotency": idempotency, "Depends": Depends, "oncekey": oncekey}
-    names |= {"Annotated": Annotated, "Session": Session, "get_db": get_session, "Order": Entry}
-    names |= {"NewOrder": dict, "OrderRow": Entry, "save_order": lambda db, order: create_order(db).id}
-    exec(samples(DOCS / "python/fastapi-synchronous.md")[0], names)
+
+    @app.post("/orders", dependencies=[Depends(idempotency.resumable())])
+    def create(session: Db) -> Entry:
+        order_id = oncekey.current_operation().step("save", session, lambda db: create_order(db).id)
+        return session.get_one(Entry, order_id)
+
     with TestClient(app) as client:
         assert [client.post("/orders", headers=KEY, json={}).text for _ in range(2)] == ["****"] * 2
     assert database.entries("key") == ["order"]

@@ -16,7 +16,10 @@ from tests.support.harness import APPS, PACKAGE, ROOT, Database, Server, in_back
 
 pytestmark = pytest.mark.ci
 
-SAMPLES = dict(zip(["generic", "async"], samples(DOCS / "python/fastapi.md", "Install"), strict=True))
+GUIDE = DOCS / "python/fastapi.md"
+(SAMPLE,) = samples(GUIDE, "Install")
+(ASYNC_CALL,) = re.findall(r"With an asynchronous engine, call `(.+?)`", GUIDE.read_text())
+SAMPLES = {"generic": SAMPLE, "async": SAMPLE.replace("oncekey.install_schema(connectable)", ASYNC_CALL)}
 SCHEMES = {"generic": "postgresql+psycopg2", "async": "postgresql+asyncpg"}
 INSTALL_IN_A_MIGRATION = "import oncekey; oncekey.install_schema(op.get_bind())"
 
