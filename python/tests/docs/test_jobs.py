@@ -1,4 +1,4 @@
-"""Runs the guides' recipes for queueing a job, as they are printed, with real workers.
+"""Runs the recipes of `examples/jobs`, and the Rust recipe of `docs/jobs.md`, with real workers.
 
 With `ONCEKEYTEST_TIER=full`, every recipe meets every fault, and the outbox keeps its real period. That needs PgQueuer
 and the Rust application, which `cargo xtask test --only jobs` provides.
@@ -10,30 +10,25 @@ from typing import Any
 
 import pytest
 
-from tests.support.docs import JOBS, samples
 from tests.support.harness import IS_FULL, is_replay, wait_until
 from tests.support.jobs import AFTER_COMMIT, BEFORE_COMMIT, JOB_TIMEOUT, Recipe, Service
 
 pytestmark = pytest.mark.ci
 
-OUTBOX_TASK, DJANGO_TABLE, SQLALCHEMY_TABLE = samples(JOBS, "A transactional outbox for Celery")
-PROCRASTINATE_TASKS, *PROCRASTINATE_CALLS = samples(JOBS, "procrastinate")
-
 
 def outbox(driver: str) -> Recipe:
-    recipe = Recipe("celery", driver, OUTBOX_TASK + (DJANGO_TABLE if driver == "django" else SQLALCHEMY_TABLE))
+    # The setting only shortens the wait after a child's death.
+    recipe = Recipe("celery", driver).followed_by("celery.conf.worker_lost_wait = 0.1\n")
     return recipe if IS_FULL else recipe.changed("add_periodic_task(5,", "add_periodic_task(0.2,")
 
 
 def procrastinate(driver: str) -> Recipe:
-    calls = dict(zip(PROCRASTINATE_DRIVERS, PROCRASTINATE_CALLS, strict=True))
-    return Recipe("procrastinate", driver, PROCRASTINATE_TASKS + calls[driver])
+    return Recipe("procrastinate", driver)
 
 
-PROCRASTINATE_DRIVERS = ["django", "psycopg", "psycopg_async", "psycopg2"]
-PROCRASTINATE = [procrastinate(driver) for driver in PROCRASTINATE_DRIVERS]
+PROCRASTINATE = [procrastinate(driver) for driver in ("django", "psycopg", "psycopg_async", "psycopg2")]
 OUTBOXES = [outbox("django"), outbox("asyncpg")]
-PGQUEUER = Recipe("pgqueuer", "asyncpg", "".join(samples(JOBS, "PgQueuer for asyncpg")))
+PGQUEUER = Recipe("pgqueuer", "asyncpg")
 GRAPHILE = Recipe("graphile", "sqlx")
 ALL = [*OUTBOXES, *map(outbox, ["psycopg", "psycopg_async", "psycopg2"]), *PROCRASTINATE, PGQUEUER, GRAPHILE]
 
@@ -41,6 +36,16 @@ ALL = [*OUTBOXES, *map(outbox, ["psycopg", "psycopg_async", "psycopg2"]), *PROCR
 def recipes(*default: Recipe, full: list[Recipe]) -> Any:
     """Runs a test with the `default` recipes. The full tier adds those in `full`."""
     return pytest.mark.parametrize("recipe", list(dict.fromkeys([*default, *full])) if IS_FULL else default, ids=str)
+
+
+@recipes(*OUTBOXES, procrastinate("django"), procrastinate("psycopg_async"), full=[PGQUEUER])
+def test_examples_own_route_sends_one_receipt_for_a_request_and_its_retry(recipe: Recipe) -> None:
+    with Service(recipe) as service, service.broker(), service.workers():
+        headers = {"Idempotency-Key": "order-7", "X-Account-Id": "acc-1"}
+        responses = [service.server.client.post("/example/orders", headers=headers) for _ in range(2)]
+        assert [(response.status_code, response.json()) for response in responses] == [(201, {"id": 1})] * 2
+        service.wait_for_jobs()
+        assert service.emails() == service.orders() == [1]
 
 
 @recipes(*OUTBOXES, *PROCRASTINATE, full=ALL)

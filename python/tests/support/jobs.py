@@ -1,7 +1,11 @@
-"""Runs a recipe for queueing a job: its API, its workers and, for Celery, Redis."""
+"""Runs a recipe for queueing a job: its API, its workers and, for Celery, Redis.
+
+The Python recipes run from a copy of `examples/jobs`, so that a control can change their code.
+"""
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -16,6 +20,7 @@ import httpx
 import pytest
 import redis
 
+from tests.support.examples import EXAMPLES
 from tests.support.harness import (
     APPS,
     IS_FULL,
@@ -40,7 +45,6 @@ JOB_TIMEOUT = 10 * TIMEOUT if IS_FULL else TIMEOUT
 
 # `Database.gate` blocks `send_email` and `wait`. A sequence counts the failures, because it outlives their rollback.
 SCHEMA = """
-CREATE TABLE orders (id bigserial PRIMARY KEY);
 CREATE TABLE emails (id serial, order_id bigint);
 CREATE TABLE faults (order_id bigint PRIMARY KEY, fault text);
 CREATE SEQUENCE failures;
@@ -89,24 +93,38 @@ EXECUTE FUNCTION wait()
 class Recipe:
     queue: str
     driver: str
-    samples: str = ""
+    changes: tuple[tuple[str, str], ...] = ()
+    extra_code: str = ""
     mistake: str = ""  # A control in the Rust application, whose code a test cannot change.
 
     def __str__(self) -> str:
         return f"{self.queue}-{self.driver}"
 
     def changed(self, old: str, new: str) -> Self:
-        assert old in self.samples
-        return replace(self, samples=self.samples.replace(old, new))
+        return replace(self, changes=(*self.changes, (old, new)))
 
     def followed_by(self, code: str) -> Self:
-        return replace(self, samples=self.samples + code)
+        return replace(self, extra_code=self.extra_code + code)
+
+    def copy_example(self, target: Path) -> None:
+        """Copies the example, applies the changes to the queue's module, and replaces the email with the tests' own."""
+        if self.driver == "django":
+            framework, module, receipts = "django", f"with_{self.queue}/tasks.py", "shop/receipts.py"
+        else:
+            framework, module, receipts = "fastapi", f"with_{self.queue}.py", "receipts.py"
+        shutil.copytree(EXAMPLES / "jobs" / framework, target, ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copy(APPS / "jobs_receipts.py", target / receipts)
+        code = (target / module).read_text()
+        for old, new in self.changes:
+            assert old in code
+            code = code.replace(old, new)
+        (target / module).write_text(code + self.extra_code)
 
     @property
     def jobs(self) -> str:
         """The rows of the receipts that the queue still means to send."""
         return {
-            "celery": "jobs_django_duereceipt" if self.driver == "django" else "due_receipts",
+            "celery": "due_receipts",
             "procrastinate": "procrastinate_jobs WHERE task_name = 'send_receipt' AND status IN ('todo', 'doing')",
             "pgqueuer": "pgqueuer WHERE status IN ('queued', 'picked')",
             "graphile": "graphile_worker.jobs",
@@ -136,29 +154,35 @@ class Service:
         # pytest's own directories are too deep for the path of a socket.
         self._directory = tempfile.TemporaryDirectory()
         self._socket = f"{self._directory.name}/redis"
+        self._example = Path(self._directory.name, "example")
         self._server_stack = ExitStack()
         self._environment = {
             "QUEUE": recipe.queue,
             "DRIVER": recipe.driver,
-            "SAMPLES": recipe.samples,
             "MISTAKE": recipe.mistake,
             "BROKER_URL": f"redis+socket://{self._socket}",
             "DATABASE_URL": self.database.url(),
-            "PYTHONPATH": str(PACKAGE),
+            "PYTHONPATH": os.pathsep.join([str(PACKAGE), str(self._example)]),
         }
 
     def __enter__(self) -> Self:
-        self._start_server(ready_path="/health" if self.recipe.queue == "graphile" else "/install")
+        if self.recipe.queue == "graphile":
+            self.database.execute("CREATE TABLE orders (id bigserial PRIMARY KEY)")
+        else:
+            self.recipe.copy_example(self._example)
+            migrate = ["manage", "migrate"] if self.recipe.driver == "django" else ["migrate"]
+            subprocess.run([*PYTHON, *migrate], env=os.environ | self._environment, cwd=self._example, check=True)
+        self._start_server()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._server_stack.close()
         self._directory.cleanup()
 
-    def _start_server(self, ready_path: str = "/health") -> None:
+    def _start_server(self) -> None:
         commands = {"django": gunicorn("jobs_django:application"), "sqlx": [GRAPHILE_APP, "serve", "{fd}"]}
         command = commands.get(self.recipe.driver, uvicorn("jobs_fastapi:app"))
-        self.server = Server(self.database, command, self._environment, ready_path=ready_path)
+        self.server = Server(self.database, command, self._environment, ready_path="/health")
         self._server_stack.enter_context(self.server)
 
     @contextmanager
@@ -187,19 +211,20 @@ class Service:
             yield
 
     def _worker_commands(self, concurrency: int) -> list[list[str]]:
-        is_django = self.recipe.driver == "django"
         match self.recipe.queue:
             case "celery":
-                celery = [*PYTHON, "celery", "--app", "jobs_django:celery" if is_django else "jobs_tasks:celery"]
+                celery = [*PYTHON, "celery", "--app", "with_celery"]
                 return [
                     [*celery, "beat", f"--schedule={self._directory.name}/{unique()}"],
                     [*celery, "worker", "--queues=outbox", f"--concurrency={concurrency}"],
                 ]
             case "procrastinate":
-                program = ["jobs_django", "procrastinate"] if is_django else ["procrastinate", "--app=jobs_tasks.queue"]
+                program = ["procrastinate", "--app=with_procrastinate.queue"]
+                if self.recipe.driver == "django":
+                    program = ["manage", "procrastinate"]
                 return [[*PYTHON, *program, "worker", "--fetch-job-polling-interval=0.1"]]
             case "pgqueuer":
-                return [[*PYTHON, "jobs_tasks"]]
+                return [[*PYTHON, "with_pgqueuer"]]
             case _:
                 return [[GRAPHILE_APP, "worker"]]
 
