@@ -14,8 +14,8 @@ from sqlalchemy.orm import Session, sessionmaker
 
 import oncekey
 from oncekey.sqlalchemy import commit_or_flush
-from tests.support.consumers import Worker, start_worker
-from tests.support.docs import CONSUMERS, DOCS, JOBS, samples
+from tests.support.consumers import GUIDE, Worker, start_worker
+from tests.support.docs import DOCS, samples
 from tests.support.harness import Database
 from tests.support.sessions import Base
 
@@ -171,7 +171,7 @@ def test_outage_loses_the_invoice_with_other_errors_than_the_guides(
 
 @pytest.mark.parametrize(("follows_guide", "expected"), [(True, [1, 1, 1]), (False, [1, 0, 0])])
 def test_records_must_be_emptied_with_the_tables(database: Database, follows_guide: bool, expected: list[int]) -> None:
-    (truncate,) = re.findall(r"```sql\n(.*?)```", CONSUMERS.read_text(), flags=re.DOTALL)
+    (truncate,) = re.findall(r"```sql\n(.*?)```", GUIDE.read_text(), flags=re.DOTALL)
     engine, counts = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool), []
     for _ in range(3):
         Base.metadata.create_all(engine)
@@ -211,7 +211,7 @@ def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:
 
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
     names: dict[str, Any] = {"oncekey": oncekey, "engine": engine, "send_reminder": send_reminder}
-    exec(samples(CONSUMERS, "Sending email")[0], names)
+    exec(samples(GUIDE, "Sending email")[0], names)
     for invoice_id in (7, 7, 8, 8):
         with suppress(TimeoutError):
             names["remind"](invoice_id)
@@ -242,7 +242,7 @@ def test_webhooks_retry_queues_its_task_after_an_outage_of_the_broker(database: 
 
     sessions = sessionmaker(create_engine(database.url("postgresql+psycopg"), poolclass=NullPool))
     names: dict[str, Any] = {"oncekey": oncekey, "engine": sessions, "mark_as_paid": mark_as_paid, "bill": bill}
-    exec(samples(JOBS, "Queue a task from a webhook")[0], names)
+    exec(samples(GUIDE, "Webhooks")[0], names)
     with pytest.raises(ConnectionError):
         names["handle_payment"](7, 1200)
     pass_ten_years(database)

@@ -350,7 +350,7 @@ def test_checker_sees_unfinished_operations_if_stalled_jobs_are_not_retried(serv
 
 
 def test_samples_of_the_guide_are_the_code_of_the_example() -> None:
-    guide = (EXAMPLES.parent / "docs/python/long-operations.md").read_text()
+    guide = (EXAMPLES.parent / "docs/jobs.md").read_text()
     samples = re.findall(r"```python\n(.*?)```", guide, flags=re.DOTALL)
     example = "".join(path.read_text() for name in FRAMEWORKS for path in (EXAMPLE / name).rglob("*.py"))
     assert samples

@@ -12,9 +12,11 @@ from pathlib import Path
 
 from celery import Celery
 
-from tests.support.docs import CONSUMERS, samples
+from tests.support.docs import DOCS, samples
 from tests.support.faults import cut_connections, holding, kill
 from tests.support.harness import PACKAGE, Database, wait_until
+
+GUIDE = DOCS / "consumers.md"
 
 # These only shorten the worker's waits, and log the ID of its child.
 CELERY_SETTINGS = """\
@@ -77,7 +79,7 @@ def start_worker(
 
     `without` names an option or an error that is left out. `errors` is the module from which the errors are imported.
     """
-    (sample,) = samples(CONSUMERS, "A queue consumer")
+    (sample,) = samples(GUIDE, "In Python")
     sample = sample.replace("sqlalchemy.exc", errors).replace("pool_recycle=60", "pool_recycle=2")
     lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}")]
     (directory / "tasks.py").write_text("\n".join([*lines, extra_code]))
