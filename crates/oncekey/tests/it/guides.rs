@@ -458,7 +458,7 @@ mod library {
     }
 }
 
-/// The consumer of `docs/rust/consumers.md`, with that page's layout.
+/// The consumer of `docs/consumers.md`, with that page's layout.
 #[rustfmt::skip]
 mod consumer {
     #[derive(serde::Deserialize)]
@@ -489,7 +489,7 @@ mod consumer {
     }
 }
 
-/// The handler of `docs/rust/drivers.md`, with that page's imports and layout.
+/// A handler for actix-web, like the sample in the documentation of its `Idempotent`.
 #[rustfmt::skip]
 mod actix {
     use actix_web::{HttpResponse, error::ErrorInternalServerError, web};

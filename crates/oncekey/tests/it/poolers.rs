@@ -1,6 +1,6 @@
 //! Each driver behind PgBouncer in transaction mode, without its support for prepared statements.
 //!
-//! Each test follows the advice of `docs/rust/drivers.md`, and leaves it out as a control.
+//! Each test follows the advice of `docs/rust/production.md#pgbouncer`, and leaves it out as a control.
 
 use std::sync::Arc;
 
