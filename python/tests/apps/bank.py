@@ -1,4 +1,4 @@
-"""Stands in for a bank's SDK. The test at `BANK_URL` decides what each call does."""
+"""Replaces the `bank` of the example of payouts. The test at `BANK_URL` decides what each call does."""
 
 import os
 
@@ -7,7 +7,7 @@ import httpx
 _client = httpx.Client(base_url=os.environ["BANK_URL"], timeout=None, trust_env=False)
 
 
-class Declined(Exception):  # noqa: N818, because the guide uses this name
+class Declined(Exception):  # noqa: N818, because the example uses this name
     pass
 
 

@@ -1,67 +1,34 @@
-"""Serves the FastAPI samples of the guide to payouts, which are in `SAMPLES`. The worker imports `queue`."""
-# ruff: noqa: F821
+"""The FastAPI example of payouts, with routes for its operators' functions. The worker imports `queue`."""
 
-import os
-from collections.abc import Iterator
 from typing import Annotated, Any
 
-import bank  # noqa: F401
-from fastapi import Depends, FastAPI, Form, Header, Response
-from procrastinate import App, PsycopgConnector
-from sqlalchemy import ForeignKey, create_engine, event, select
-from sqlalchemy.orm import DeclarativeBase, Mapped, ORMExecuteState, Session, mapped_column, with_loader_criteria
+from fastapi import Depends, Form, Response
+from sqlalchemy import event, select
+from sqlalchemy.orm import Mapped, ORMExecuteState, Session, mapped_column, with_loader_criteria
 
-from oncekey.fastapi import Idempotency
-
-engine = create_engine(os.environ["DATABASE_URL"].replace("postgresql", "postgresql+psycopg", 1))
-queue = App(connector=PsycopgConnector(conninfo=os.environ["DATABASE_URL"]))
-
-
-class Base(DeclarativeBase):
-    pass
+from database import Base, Wallet, get_db
+from main import Db, NewPayout, WalletId, app, idempotency, queue_payout, withdraw
+from operations import report_old_payouts, return_payout, settle_payout
+from tasks import queue  # noqa: F401
 
 
 class Customer(Base):
     __tablename__ = "customers"
-    id: Mapped[int] = mapped_column(primary_key=True)
+    wallet_id: Mapped[int] = mapped_column(primary_key=True)
     is_closed: Mapped[bool]
-
-
-class Wallet(Base):
-    __tablename__ = "wallets"
-    id: Mapped[int] = mapped_column(primary_key=True)
-    cents: Mapped[int]
-    customer_id: Mapped[int] = mapped_column(ForeignKey("customers.id"))
 
 
 @event.listens_for(Session, "do_orm_execute")
 def hide_closed_wallets(state: ORMExecuteState) -> None:
     if state.is_orm_statement:
-        is_open = Wallet.customer_id.in_(select(Customer.id).filter_by(is_closed=False))
+        is_open = Wallet.id.in_(select(Customer.wallet_id).filter_by(is_closed=False))
         state.statement = state.statement.options(with_loader_criteria(Wallet, is_open))
 
 
-def get_db() -> Iterator[Session]:
-    with Session(engine) as db:
-        yield db
-
-
-def current_wallet_id(x_wallet: Annotated[int, Header()]) -> int:
-    return x_wallet
-
-
-app = FastAPI()
-idempotency = Idempotency(engine, scope=current_wallet_id)
-idempotency.init_app(app)
-exec(os.environ["SAMPLES"])
+app.get("/health")(lambda: None)
 app.post("/report")(report_old_payouts)
 app.post("/settle")(settle_payout)
 app.post("/return")(return_payout)
-
-
-@app.get("/install")
-def install() -> None:
-    Base.metadata.create_all(engine)
 
 
 @app.post("/form", status_code=202, dependencies=[Depends(idempotency.transactional(get_db))])

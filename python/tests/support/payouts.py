@@ -1,9 +1,7 @@
-"""Runs the guide to payouts: its API, a real worker, and a bank whose every call the test answers by hand."""
+"""Runs the example of payouts: its API, a real worker, and a bank whose every call the test answers by hand."""
 
 import json
 import os
-import re
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
@@ -15,7 +13,8 @@ from typing import Any
 
 import httpx
 
-from tests.support.docs import DOCS, JOBS, samples
+from tests.support.example_copies import copy_with_mistake, migrate
+from tests.support.examples import EXAMPLES
 from tests.support.harness import APPS, PACKAGE, Database, Server, gunicorn, in_background, uvicorn, wait_until
 from tests.support.jobs import running
 
@@ -23,11 +22,9 @@ BALANCE = 10_000
 PAYOUT_JOBS = "procrastinate_jobs WHERE task_name = 'send_payout'"
 
 
-def guide_code(framework: str) -> str:
-    """Returns all of the guide's samples for "Django" or "FastAPI", as one module."""
-    page, position = DOCS / "python/payouts.md", ["Django", "FastAPI"].index(framework)
-    shared_sections = ("A payout can fail later", "Alert on old pending payouts", "Settle a payout by hand")
-    return "\n".join([*samples(page, framework), *(samples(page, heading)[position] for heading in shared_sections)])
+def python_path(example: Path) -> str:
+    """Puts the tests' applications first, so that their `bank` replaces the example's."""
+    return os.pathsep.join(map(str, [APPS, PACKAGE, example]))
 
 
 @dataclass
@@ -82,12 +79,15 @@ class BankHandler(BaseHTTPRequestHandler):
 
 
 class Shop(ExitStack):
-    """One framework's samples on a new database, with one wallet."""
+    """The example for one framework, on a new database. The tests use wallet 1, and wallet 2 is someone else's."""
 
     def __init__(self, framework: str, directory: Path) -> None:
         super().__init__()
-        self.is_django = framework == "Django"
-        self.database = Database.create()
+        self.is_django = framework == "django"
+        self._example, self._directory = EXAMPLES / "payouts" / framework, directory
+        self.database = Database.create(install=False)
+        migrate(self._example, self.database)
+        self.database.execute("CREATE TABLE customers (wallet_id integer PRIMARY KEY, is_closed boolean)")
         self.worker_log = directory / "worker.log"
         self.bank = self.enter_context(Bank())
         in_background(self.bank.serve_forever)
@@ -95,28 +95,19 @@ class Shop(ExitStack):
         self._connection = self.enter_context(self.database.connect())
         self._worker = self.enter_context(ExitStack())
         self._environment = {
-            "SAMPLES": guide_code(framework) + samples(JOBS, "procrastinate")[0],
             "BANK_URL": f"http://127.0.0.1:{self.bank.server_port}",
             "DATABASE_URL": self.database.url(),
-            "PYTHONPATH": str(PACKAGE),
+            "PYTHONPATH": python_path(self._example),
         }
-        command = gunicorn("payouts_django:app") if self.is_django else uvicorn("payouts_fastapi:app")
-        self.server = self.enter_context(Server(self.database, command, self._environment, ready_path="/install"))
-        self.server.client.headers["X-Wallet"] = "1"
+        command = gunicorn("payouts_django:application") if self.is_django else uvicorn("payouts_fastapi:app")
+        self.server = self.enter_context(Server(self.database, command, self._environment, ready_path="/health"))
+        self.server.client.headers["X-Wallet-Id"] = "1"
         self._has_worker = False
-        if not self.is_django:
-            self._create_queue_tables()
-
-    def _create_queue_tables(self) -> None:
-        """Runs the command that the guide to jobs gives for FastAPI."""
-        (arguments,) = re.findall(r"`python (-m procrastinate .* schema .*?)`", JOBS.read_text())
-        command = [sys.executable, *arguments.replace("tasks.", "payouts_fastapi.").split()]
-        subprocess.run(command, cwd=APPS, env=os.environ | self._environment, check=True)
 
     def reset(self) -> None:
         self.execute("DELETE FROM payouts; DELETE FROM wallets; DELETE FROM oncekey.idempotency_keys")
         self.execute("DELETE FROM customers; INSERT INTO customers VALUES (1, false)")
-        self.execute(f"DELETE FROM {PAYOUT_JOBS}; INSERT INTO wallets VALUES (1, {BALANCE}, 1)")
+        self.execute(f"DELETE FROM {PAYOUT_JOBS}; INSERT INTO wallets VALUES (1, {BALANCE}), (2, 0)")
         self.bank.calls.clear()
         self.bank.paid.clear()
         if not self._has_worker:
@@ -143,10 +134,11 @@ class Shop(ExitStack):
 
     @contextmanager
     def mistake(self, old: str, new: str) -> Iterator[None]:
-        """Runs a worker whose code is changed, as a negative control."""
-        assert old in self._environment["SAMPLES"]
+        """Runs a worker whose `tasks.py` is changed, as a negative control."""
+        tasks = self._example / ("payouts/tasks.py" if self.is_django else "tasks.py")
+        copy = copy_with_mistake(tasks, old, new, folder=self._example, destination=self._directory)
         self.kill_worker()
-        self.start_worker(SAMPLES=self._environment["SAMPLES"].replace(old, new))
+        self.start_worker(PYTHONPATH=python_path(copy))
         try:
             yield
         finally:
@@ -202,5 +194,5 @@ class Shop(ExitStack):
         while call := self.next_call():
             self.bank.pay(call).confirm()
         statuses = [status for (status,) in self.execute("SELECT status FROM payouts")]
-        (balance,) = self.execute("SELECT cents FROM wallets").fetchone()
+        (balance,) = self.execute("SELECT cents FROM wallets WHERE id = 1").fetchone()
         return statuses, BALANCE - balance, sum(self.bank.paid)

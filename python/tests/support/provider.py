@@ -1,27 +1,19 @@
-"""Serves the FastAPI example's stand-in for Stripe, and interrupts its calls."""
+"""Serves an example's stand-in for Stripe, and interrupts its calls."""
 
 import asyncio
-import importlib.util
 import socket
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from types import ModuleType
 from typing import Any
 
 import uvicorn
 from fastapi.responses import JSONResponse
 
+from tests.support.example_copies import import_file
 from tests.support.examples import EXAMPLES
 from tests.support.harness import in_background, wait_until
-
-
-def import_provider() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("provider", EXAMPLES / "fastapi/provider.py")
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
 
 
 def stripe_error(status: int, kind: str = "api_error") -> JSONResponse:
@@ -45,8 +37,8 @@ class Interruption:
 class Provider:
     """Wraps the example's stand-in as an ASGI application."""
 
-    def __init__(self) -> None:
-        self.module = vars(import_provider())
+    def __init__(self, example: str) -> None:
+        self.module = vars(import_file(EXAMPLES / example / "provider.py"))
         self.url = ""
         self.calls = 0
         self.failure: JSONResponse | None = None  # While it is set, every call gets it.
@@ -88,8 +80,8 @@ class Provider:
 
 
 @contextmanager
-def start_provider() -> Iterator[Provider]:
-    provider = Provider()
+def start_provider(example: str = "fastapi") -> Iterator[Provider]:
+    provider = Provider(example)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         server = uvicorn.Server(uvicorn.Config(provider, interface="asgi3", ws="none", log_config=None))
         serving = in_background(server.run, [listener])

@@ -1,29 +1,37 @@
-"""Runs the guide's hosted checkout in Django and in FastAPI, with crashes, several tabs and delayed payments."""
+"""Runs the example of a hosted checkout in Django and in FastAPI, with crashes, several tabs and delayed payments."""
 
+import os
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.support.examples import worker_id
+from tests.support.example_copies import copy_with_mistake, migrate
+from tests.support.examples import EXAMPLES, worker_id
 from tests.support.faults import commits_wait, cut_blocked_connections, kill
-from tests.support.harness import Database, Server, gunicorn, in_background, is_replay, unique, wait_until
+from tests.support.harness import (
+    PACKAGE,
+    TIMEOUT,
+    Database,
+    Server,
+    gunicorn,
+    in_background,
+    is_replay,
+    unique,
+    wait_until,
+)
 from tests.support.provider import Provider, start_provider
 
 pytestmark = pytest.mark.ci
 
+EXAMPLE = EXAMPLES / "checkout"
 COMPLETED = "checkout.session.completed"
 EXPIRED = "checkout.session.expired"
 DEBIT_SUCCEEDED = "checkout.session.async_payment_succeeded"
 DEBIT_FAILED = "checkout.session.async_payment_failed"
-
-
-def create_session(parameters: dict[str, str]) -> tuple[int, dict[str, Any]]:
-    session_id = f"cs_{unique()}"
-    session = {"id": session_id, "object": "checkout.session", "url": f"https://checkout.example/{session_id}"}
-    return 200, {**session, "success_url": parameters["success_url"], "item": parameters["line_items[0][price]"]}
 
 
 @dataclass
@@ -32,20 +40,26 @@ class Checkout:
 
     server: Server
     provider: Provider
-    path: str = "/checkout"
-    cart: str = field(default_factory=unique)
-    item: str = "pen"
+    account: str = field(default_factory=unique)
     key: str = field(default_factory=unique)
+
+    def __post_init__(self) -> None:
+        self.fill_cart("pen")
+
+    def fill_cart(self, item: str) -> None:
+        """Changes the cart on the server, which no fingerprint covers."""
+        self.server.client.post("/cart", data={"item": item}, headers={"X-Account-Id": self.account}).raise_for_status()
 
     def post(self) -> httpx.Response:
         # Let PostgreSQL roll back an interrupted attempt. FastAPI returns 503 to a retry that had to wait for that.
         wait_until("the rollback", lambda: not self.server.database.open_transactions())
-        headers = {"Idempotency-Key": self.key, "X-Item": self.item}
-        return self.server.client.post(self.path, data={"cart": self.cart}, headers=headers)
+        headers = {"Idempotency-Key": self.key, "X-Account-Id": self.account}
+        return self.server.client.post("/checkout", headers=headers)
 
     def open_session(self, item: str = "pen") -> Any:
         """Shows the "Pay" button with `item` in the cart, presses it, and returns the new session."""
-        self.item, self.key = item, unique()
+        self.fill_cart(item)
+        self.key = unique()
         url = self.post().json()["url"]
         return next(session for session in self.sessions() if session["url"] == url)
 
@@ -62,16 +76,24 @@ class Checkout:
         self.server.client.post("/webhooks/stripe", content=body, headers=headers).raise_for_status()
 
     def sessions(self) -> list[Any]:
-        """Returns the sessions that the provider has created for this cart, oldest first."""
-        sessions = [session for _, _, session in self.provider.module["results"].values()]
-        return [session for session in sessions if self.cart in session["success_url"]]
+        """Returns the sessions that the provider has created for this customer, oldest first."""
+        sessions = [session for _, session in self.provider.module["results"].values()]
+        return [session for session in sessions if self.account in session["success_url"]]
 
     def orders(self) -> list[str]:
-        """Returns the status of each order for this cart."""
-        return [row[0] for row in self.server.database.execute("SELECT status FROM orders WHERE cart = %s", self.cart)]
+        """Returns the status of each order for this customer."""
+        rows = self.server.database.execute("SELECT status FROM orders WHERE account_id = %s", self.account)
+        return [status for (status,) in rows]
 
     def jobs(self) -> list[str]:
-        return self.server.database.entries(self.cart)
+        """Returns each job's action, and the item of its session."""
+        tables = "jobs JOIN checkouts ON session_id = checkout_id JOIN orders ON orders.id = order_id"
+        select = f"SELECT action, items FROM {tables} WHERE account_id = %s ORDER BY jobs.id"
+        rows = self.server.database.execute(select, self.account)
+        return [f"{action} {items[0]['price']}" for action, items in rows]
+
+    def set_status(self, status: str) -> None:
+        self.server.database.execute("UPDATE orders SET status = %s WHERE account_id = %s", status, self.account)
 
     def assert_retry_is_paid_once(self, unused_sessions: int) -> None:
         """Retries twice, lets the unused sessions expire, and pays at the URL that the customer got."""
@@ -86,17 +108,26 @@ class Checkout:
         assert (self.orders(), self.jobs()) == (["paid"], ["deliver pen"])
 
 
+def start_server(framework: str, folder: Path, provider: Provider) -> Server:
+    database = Database.create(install=False)
+    migrate(folder, database)
+    command = [*gunicorn(f"{framework}_hosted_checkout:app"), "--preload"]
+    if framework == "fastapi":
+        command += ["--worker-class", "uvicorn.workers.UvicornWorker"]
+    environment = {"PROVIDER_URL": provider.url, "PYTHONPATH": os.pathsep.join(map(str, [PACKAGE, folder]))}
+    return Server(database, command, environment, ready_path="/pid")
+
+
 @pytest.fixture(scope="module", params=["django", "fastapi"])
-def shop(request: pytest.FixtureRequest) -> Iterator[tuple[Server, Provider]]:
-    with start_provider() as provider:
-        # Make the stand-in create sessions instead of payment intents, with the same handling of idempotency keys.
-        provider.module["create"] = create_session
-        provider.module["app"].post("/v1/checkout/sessions")(provider.module["create_payment_intent"])
-        command = [*gunicorn(f"{request.param}_hosted_checkout:app"), "--preload"]
-        if request.param == "fastapi":
-            command += ["--worker-class", "uvicorn.workers.UvicornWorker"]
-        with Server(Database.create(), command, {"PROVIDER_URL": provider.url}, ready_path="/pid") as server:
-            yield server, provider
+def framework(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def shop(framework: str) -> Iterator[tuple[Server, Provider]]:
+    with start_provider("checkout") as provider, start_server(framework, EXAMPLE / framework, provider) as server:
+        provider.module["WEBHOOK_URL"] = str(server.client.base_url.join("/webhooks/stripe"))
+        yield server, provider
 
 
 @pytest.fixture
@@ -132,12 +163,31 @@ def test_failed_commit_does_not_reveal_the_url(checkout: Checkout) -> None:
     checkout.assert_retry_is_paid_once(unused_sessions=1)
 
 
-def test_control_with_a_derived_key_cannot_recover(checkout: Checkout) -> None:
-    checkout.path = "/derived-key"
-    checkout.crash()
-    assert [checkout.post().status_code for _ in range(2)] == [500, 500]
-    assert "This key was used with other parameters" in checkout.server.log()
-    assert checkout.orders() == []
+def test_control_with_a_derived_key_cannot_recover(framework: str, tmp_path: Path) -> None:
+    folder = EXAMPLE / framework
+    view = folder / ("shop/views.py" if framework == "django" else "main.py")
+    derived_key = "__import__('oncekey').current_operation().derive_key('session')"
+    copy = copy_with_mistake(view, "str(uuid4())", derived_key, folder=folder, destination=tmp_path)
+    with start_provider("checkout") as provider, start_server(framework, copy, provider) as server:
+        checkout = Checkout(server, provider)
+        checkout.crash()
+        assert [checkout.post().status_code for _ in range(2)] == [500, 500]
+        assert "This key was used with other parameters" in server.log()
+        assert checkout.orders() == []
+
+
+def test_paying_twice_at_the_stand_ins_url_delivers_once(checkout: Checkout) -> None:
+    url = checkout.post().json()["url"]
+    for _ in range(2):
+        httpx.post(url, timeout=TIMEOUT, trust_env=False).raise_for_status()
+    assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen"])
+
+
+def test_event_with_a_wrong_signature_is_rejected(checkout: Checkout) -> None:
+    session = {**checkout.open_session(), "payment_status": "paid"}
+    body, headers = checkout.provider.module["signed_event"](COMPLETED, session)
+    response = checkout.server.client.post("/webhooks/stripe", content=f"{body} ", headers=headers)
+    assert (response.status_code, checkout.jobs()) == (400, [])
 
 
 def test_payment_in_the_first_of_two_tabs_delivers_what_it_paid_for(checkout: Checkout) -> None:
@@ -157,14 +207,14 @@ def test_second_payment_of_an_order_is_refunded_once(checkout: Checkout) -> None
 def test_second_payment_is_refunded_even_after_a_lost_update_of_the_order(checkout: Checkout) -> None:
     first, second = checkout.open_session(), checkout.open_session()
     checkout.deliver(COMPLETED, first, "paid")
-    checkout.server.database.execute("UPDATE orders SET status = 'pending' WHERE cart = %s", checkout.cart)
+    checkout.set_status("pending")
     checkout.deliver(COMPLETED, second, "paid")
     assert (checkout.orders(), checkout.jobs()) == (["paid"], ["deliver pen", "refund pen"])
 
 
 def test_cancelled_order_is_refunded_and_can_be_paid_after_it_is_reopened(checkout: Checkout) -> None:
     for status, session in [("cancelled", checkout.open_session()), ("pending", checkout.open_session())]:
-        checkout.server.database.execute("UPDATE orders SET status = %s WHERE cart = %s", status, checkout.cart)
+        checkout.set_status(status)
         checkout.deliver(COMPLETED, session, "paid")
     assert (checkout.orders(), checkout.jobs()) == (["paid"], ["refund pen", "deliver pen"])
 
@@ -174,7 +224,7 @@ def test_changed_cart_gets_its_own_session_only_with_a_new_key(
     checkout: Checkout, has_new_key: bool, items: list[str]
 ) -> None:
     checkout.open_session("pen")
-    checkout.item = "book"
+    checkout.fill_cart("book")
     if has_new_key:
         checkout.key = unique()
     double_click = [in_background(checkout.post) for _ in range(2)]

@@ -1,4 +1,4 @@
-"""The guide's payouts are never paid twice, and never both paid and refunded."""
+"""The example's payouts are never paid twice, and never both paid and refunded."""
 
 import gzip
 from collections.abc import Callable, Iterator
@@ -24,7 +24,7 @@ PAID_BUT_PENDING = (["pending"], 10, 10)
 STARLETTE_VERSION = tuple(map(int, starlette.__version__.split(".")[:2]))
 
 
-@pytest.fixture(scope="module", params=["Django", "FastAPI"])
+@pytest.fixture(scope="module", params=["django", "fastapi"])
 def running_shop(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shop]:
     with Shop(request.param, tmp_path_factory.mktemp("payouts")) as shop:
         yield shop
@@ -43,7 +43,7 @@ def test_concurrent_duplicates_pay_once_and_only_the_owner_can_poll(shop: Shop) 
     assert shop.server.client.get(location).json() == {"status": "pending"}
     assert shop.finish() == PAID
     assert shop.server.client.get(location).json() == {"status": "paid"}
-    assert shop.server.client.get(location, headers={"X-Wallet": "2"}).status_code == 404
+    assert shop.server.client.get(location, headers={"X-Wallet-Id": "2"}).status_code == 404
 
 
 def test_wallet_cannot_be_overdrawn_or_credited(shop: Shop) -> None:

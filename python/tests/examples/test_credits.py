@@ -1,20 +1,22 @@
-"""Runs the guide's handler for a payment that is reported in several events."""
+"""Runs the checkout example's webhook for a payment that is reported in several events."""
 
-import re
+import os
 from collections.abc import Iterator
 from functools import partial
 from itertools import permutations
+from pathlib import Path
 from typing import Any
 from unittest.mock import Mock, patch
 
 import pytest
-from sqlalchemy import Connection, Engine, NullPool, create_engine, text
+from fastapi.testclient import TestClient
+from sqlalchemy import Connection, text
 
-import oncekey
-from tests.support.docs import DOCS, samples
+from tests.support.example_copies import copy_with_mistake, import_file
+from tests.support.examples import EXAMPLES
 from tests.support.harness import Database, unique
 
-(HANDLER,) = samples(DOCS / "webhooks.md", "One payment in two events")
+HANDLER = EXAMPLES / "checkout/credits.py"
 EVENTS = [
     ("checkout.session.completed", {"mode": "payment", "payment_status": "paid", "payment_intent": "pi_1"}),
     ("payment_intent.succeeded", {"id": "pi_1"}),
@@ -26,19 +28,28 @@ EVENTS = [
 ]
 
 
-def deliver_each_event_twice(database: Database, handler: str) -> tuple[int, int]:
+def import_handler(database: Database, handler: Path = HANDLER) -> dict[str, Any]:
+    """Returns the module's variables, so that a test can replace its functions."""
+    with patch.dict(os.environ, DATABASE_URL=database.url()):
+        return vars(import_file(handler))
+
+
+def with_mistake(old: str, new: str, directory: Path) -> Path:
+    return copy_with_mistake(HANDLER, old, new, folder=HANDLER.parent, destination=directory) / HANDLER.name
+
+
+def deliver_each_event_twice(database: Database, handler: Path) -> tuple[int, int]:
     """Returns how many grants and refunds the handler has booked."""
 
     def book(tag: str, db: Connection, name: str) -> None:
         db.execute(text("INSERT INTO entries (tag, name) VALUES (:tag, :name)"), {"tag": tag, "name": name})
 
-    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
-    names: dict[str, Any] = {"oncekey": oncekey, "engine": engine}
+    names = import_handler(database, handler)
     names |= {"grant_credits": partial(book, "grant"), "revoke_credits": partial(book, "refund")}
-    exec(handler, names)
     events = [{"id": unique(), "type": kind, "data": {"object": subject}} for kind, subject in EVENTS]
     for event in events * 2:
         names["handle_event"](event)
+    names["engine"].dispose()
     return len(database.entries("grant")), len(database.entries("refund"))
 
 
@@ -47,8 +58,10 @@ def test_payment_in_two_events_is_granted_once_and_keeps_both_refunds(database: 
 
 
 @pytest.mark.parametrize(("ttl", "booked"), [("days=36000", (1, 2)), ("days=60", (2, 4))])
-def test_payment_that_is_reported_again_years_later(database: Database, ttl: str, booked: tuple[int, int]) -> None:
-    handler = HANDLER.replace("days=36000", ttl)
+def test_payment_that_is_reported_again_years_later(
+    database: Database, tmp_path: Path, ttl: str, booked: tuple[int, int]
+) -> None:
+    handler = with_mistake("days=36000", ttl, tmp_path)
     deliver_each_event_twice(database, handler)
     database.execute("UPDATE oncekey.idempotency_keys SET expires_at = expires_at - interval '10 years'")
     assert deliver_each_event_twice(database, handler) == booked
@@ -57,15 +70,31 @@ def test_payment_that_is_reported_again_years_later(database: Database, ttl: str
 @pytest.mark.parametrize(
     ("advice", "mistake", "booked"),
     [
-        pytest.param('grant", .*', 'grant", event["id"])', (2, 2), id="grant under the event's ID"),
-        pytest.param('revoke", .*', 'revoke", subject["payment_intent"])', (1, 1), id="refund under the payment's ID"),
-        pytest.param(' and .* == "paid"', "", (2, 2), id="grant before the success"),
+        pytest.param('grant", subject["id"]', 'grant", event["id"]', (2, 2), id="grant under the event's ID"),
+        pytest.param(
+            'revoke", subject["id"]', 'revoke", subject["payment_intent"]', (1, 1), id="refund under the payment's ID"
+        ),
+        pytest.param(' and subject["payment_status"] == "paid"', "", (2, 2), id="grant before the success"),
     ],
 )
 def test_control_without_the_advice_books_wrongly(
-    database: Database, advice: str, mistake: str, booked: tuple[int, int]
+    database: Database, tmp_path: Path, advice: str, mistake: str, booked: tuple[int, int]
 ) -> None:
-    assert deliver_each_event_twice(database, re.sub(advice, mistake, HANDLER)) == booked
+    assert deliver_each_event_twice(database, with_mistake(advice, mistake, tmp_path)) == booked
+
+
+def test_example_applies_each_signed_event_once_and_rejects_others(database: Database) -> None:
+    signed_event = import_file(HANDLER.with_name("provider.py")).signed_event
+    failure = ("refund.failed", {"id": "re_1", "status": "failed"})
+    balances = []
+    with TestClient(import_handler(database)["app"]) as client:
+        body, headers = signed_event("payment_intent.succeeded", {"id": "pi_9"})
+        assert client.post("/webhooks/stripe", content=f"{body} ", headers=headers).status_code == 400
+        for kind, subject in [*EVENTS, failure] * 2:
+            body, headers = signed_event(kind, subject)
+            client.post("/webhooks/stripe", content=body, headers=headers).raise_for_status()
+            balances.append(database.execute("SELECT credits FROM balance")[0][0])
+    assert balances == [100, 100, 0, 0, -100, -100, -100, 0] + [0] * 8
 
 
 class Credits:
@@ -73,13 +102,12 @@ class Credits:
 
     stops_at_zero = True
 
-    def __init__(self, engine: Engine) -> None:
-        self.engine = engine
-        self.names: dict[str, Any] = {"oncekey": oncekey, "engine": engine}
+    def __init__(self, database: Database) -> None:
+        self.names = import_handler(database)
+        self.engine = self.names["engine"]
         self.names["grant_credits"] = lambda db, payment_id: self.add(db, 100)
         self.names["revoke_credits"] = lambda db, refund_id: -self.add(db, -100)
         self.names["restore_credits"] = lambda db, refund_id, revoked: self.add(db, revoked)
-        exec(HANDLER, self.names)
 
     def add(self, db: Connection, amount: int) -> int:
         """Changes the balance, and returns by how much."""
@@ -100,9 +128,9 @@ class Credits:
 @pytest.fixture
 def customer(database: Database) -> Iterator[Credits]:
     database.execute("CREATE TABLE balance AS SELECT 0 AS credits")
-    engine = create_engine(database.url("postgresql+psycopg"))
-    yield Credits(engine)
-    engine.dispose()
+    customer = Credits(database)
+    yield customer
+    customer.engine.dispose()
 
 
 @pytest.mark.parametrize("balance", [130, 30, 0])
