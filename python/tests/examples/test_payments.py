@@ -34,6 +34,7 @@ from tests.support.harness import (
     unique,
     wait_until,
 )
+from tests.support.processes import run
 from tests.support.provider import Provider, start_provider, stripe_error
 
 pytestmark = pytest.mark.ci
@@ -486,7 +487,7 @@ def close_abandoned_checkouts(server: Server, provider: Provider, *, waits: bool
 
 
 @pytest.mark.parametrize("has_saved_again", [False, True])
-def test_task_leaves_a_reused_key_to_an_operator(payment: Payment, has_saved_again: bool) -> None:
+def test_tasks_leave_a_reused_key_to_an_operator(payment: Payment, has_saved_again: bool) -> None:
     database = payment.server.database
     payment.assert_paid_once(payment.post())
     database.execute("UPDATE payments SET created_at = now() - interval '25 hours' WHERE sku = %s", payment.key)
@@ -496,6 +497,7 @@ def test_task_leaves_a_reused_key_to_an_operator(payment: Payment, has_saved_aga
     if not has_saved_again:
         database.execute("DELETE FROM payments WHERE sku = %s AND status = 'pending'", payment.key)
     database.pass_time(payment.key, "24 hours")
+    complete_paid_orders(payment.server)
     close_abandoned_checkouts(payment.server, payment.provider)
     assert database.record(payment.key) == "unknown"
 
@@ -541,6 +543,23 @@ def test_task_must_wait_for_an_attempt_that_is_still_running(payment: Payment, w
         close_abandoned_checkouts(payment.server, payment.provider, waits=waits)
     request.result()
     assert (payment.post().status_code, len(payment.charges())) == (status, 1)
+
+
+def complete_paid_orders(server: Server) -> None:
+    run("import runpy; runpy.run_path('complete_paid.py', run_name='__main__')", server.database, EXAMPLES / "fastapi")
+
+
+def test_task_completes_only_checkouts_whose_order_is_placed(payment: Payment) -> None:
+    unpaid = Payment(payment.server, payment.provider, WAITING_METHODS[0])
+    for each in (payment, unpaid):
+        with each.provider.interrupt() as wait_for_call:
+            request = in_background(each.post)
+            wait_for_call()
+        assert request.result().status_code == 503
+        each.server.database.wait_for_record(each.key, "unknown")
+    complete_paid_orders(payment.server)
+    assert [each.server.database.record(each.key) for each in (payment, unpaid)] == ["completed", "unknown"]
+    payment.assert_paid_once(payment.post())
 
 
 def test_checker_sees_the_second_charge_of_a_provider_without_keys(payment: Payment) -> None:
