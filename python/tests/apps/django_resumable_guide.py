@@ -1,4 +1,4 @@
-"""Runs the guide to resumable routes: its pattern, and each wrong sample beside the right one."""
+"""Runs the guide to resumable routes: its pattern, and each mistake beside the code that avoids it."""
 # ruff: noqa: PT009, because a plain `assert` shows no values outside pytest
 
 import os
@@ -51,7 +51,16 @@ from django.contrib.auth.models import User  # noqa: E402
 PAGE = DOCS / "python/resumable.md"
 (PATTERN,) = samples(PAGE, "The pattern")
 FIRST_STEP, CHARGE = (line for line in PATTERN.splitlines(True) if line.startswith(("    order = op", "    charge_id")))
-(DEBIT,) = samples(PAGE, "Take whatever you check")
+EARLY_CHECK = samples(PAGE, "Make every check in the first step")
+COMPENSATION = samples(PAGE, "Compensate in the step that calls the provider")
+DEBIT = """\
+def debit_wallet(user, cents):
+    wallet = Wallet.objects.select_for_update(no_key=True).get(user=user)
+    if not 0 <= cents <= wallet.cents:
+        raise BadRequest("the balance is too low, or the amount is negative")
+    wallet.cents -= cents
+    wallet.save()
+"""
 urlpatterns: list[Any] = []
 
 
@@ -167,8 +176,9 @@ class WalletCheckout(Checkout):
         return Wallet.objects.get(user=self.user).cents
 
 
-def wrong_and_right(heading: str, replaced: str, setup: str = "") -> list[Checkout]:
-    return [Checkout(replaced, indent(setup + sample, "    ")) for sample in samples(PAGE, heading)]
+def checkouts(replaced: str, *variants: str) -> list[Checkout]:
+    """Returns a checkout for each variant, whose code takes the place of `replaced` in the pattern's view."""
+    return [Checkout(replaced, indent(variant, "    ")) for variant in variants]
 
 
 class Rules(TestCase):
@@ -180,7 +190,7 @@ class Rules(TestCase):
             self.assertEqual(checkout.finish(), (201, ["paid"], [100]))
 
     def test_check_outside_the_step_abandons_a_charged_order(self) -> None:
-        wrong, right = wrong_and_right("Make every check in the first step", FIRST_STEP)
+        wrong, right = checkouts(FIRST_STEP, *EARLY_CHECK)
         assert wrong.post("lost response") == right.post("lost response") == 500
         self.assertEqual([wrong.finish(), right.finish()], [(302, ["pending"], [100]), (201, ["paid"], [100])])
 
@@ -210,7 +220,7 @@ class Rules(TestCase):
             self.assertIsInstance(second.exception(), type(None) if succeeds else BadRequest)
 
     def test_balance_is_restored_once_after_a_decline_and_never_after_a_timeout(self) -> None:
-        _, charge = samples(PAGE, "Compensate in the step that calls the provider")
+        _, charge = COMPENSATION
         declined = WalletCheckout(charge=indent(charge, "    "))
         del declined.names["JsonResponse"]  # The view now crashes after the cancellation.
         assert declined.post("declines") == 500
@@ -234,23 +244,37 @@ class Rules(TestCase):
             self.assertEqual(checkout.post(), status)
 
     def test_reading_the_cart_again_charges_another_amount(self) -> None:
-        wrong, right = wrong_and_right("Use only the first step's result", FIRST_STEP + CHARGE)
+        read_cart = "    cents = request.user.cart.total()\n"
+        wrong = Checkout(FIRST_STEP + CHARGE, read_cart + FIRST_STEP + CHARGE.replace('order["cents"]', "cents"))
+        right = Checkout()
         for checkout in (wrong, right):
             assert checkout.post("down") == 500
             checkout.fill_cart(1)
         self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [1]), (201, ["paid"], [100])])
 
     def test_calls_that_share_a_name_are_dropped(self) -> None:
-        wrong, right = wrong_and_right("Give each call its own derived key", CHARGE, "order['parcels'] = [1, 2, 3]\n")
+        loop = "for parcel_id in (1, 2, 3): carrier.buy_label(parcel_id, idempotency_key=operation.derive_key({}))\n"
+        wrong, right = checkouts(CHARGE, loop.format('"label"'), loop.format('f"label:{parcel_id}"'))
         self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [1]), (201, ["paid"], [1, 2, 3])])
 
     def test_compensation_in_a_step_of_its_own_lets_a_retry_charge(self) -> None:
-        wrong, right = wrong_and_right("Compensate in the step that calls the provider", CHARGE)
+        wrong, right = checkouts(CHARGE, *COMPENSATION)
         for checkout in (wrong, right):
             del checkout.names["JsonResponse"]  # The view now crashes after the cancellation.
             assert checkout.post("declines") == 500
             checkout.names["JsonResponse"] = JsonResponse
         self.assertEqual([wrong.finish(), right.finish()], [(201, ["cancelled"], [100]), (402, ["cancelled"], [])])
+
+    def test_field_that_a_deployment_adds_to_a_result_needs_a_fallback(self) -> None:
+        results = []
+        for read in ('order["currency"]', 'order.get("currency", "eur")'):
+            checkout = Checkout()
+            assert checkout.post("lost response") == 500
+            deployed = PATTERN.replace('return {"id"', 'return {"currency": "eur", "id"')
+            exec(deployed.replace(CHARGE, f"    {read}\n{CHARGE}"), checkout.names)
+            urlpatterns[-1] = path(checkout.key, checkout.names["checkout"])
+            results.append(checkout.finish())
+        self.assertEqual(results, [(500, ["pending"], [100]), (201, ["paid"], [100])])
 
     def test_retry_window_must_end_before_the_provider_forgets(self) -> None:
         wrong, right = Checkout(), Checkout("mode=", "retry_window=timedelta(minutes=15), mode=")
@@ -261,7 +285,7 @@ class Rules(TestCase):
         self.assertEqual([wrong.finish(), right.finish()], [(201, ["paid"], [100, 100]), (504, ["pending"], [100])])
 
     def test_operation_id_as_the_providers_key_gives_a_free_order(self) -> None:
-        wrong, right = wrong_and_right("When a key starts a new operation", CHARGE)
+        wrong, right = Checkout('operation.derive_key("charge")', "str(operation.id)"), Checkout()
         for checkout in (wrong, right):
             assert checkout.post() == 201
             database.pass_time(checkout.key, "49 hours")
