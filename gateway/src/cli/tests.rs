@@ -13,12 +13,10 @@ use crate::config::{Sources, load_str};
 const CONFIG_FILE: &str = "/etc/oncekey/oncekey.toml";
 
 /// The tested files from which the guides print their Rust.
-const RUST_SOURCES: [&str; 7] = [
+const RUST_SOURCES: [&str; 5] = [
     "crates/oncekey/tests/it/guides.rs",
     "testkit/apps/graphile/src/main.rs",
     "gateway/crates/tower/tests/it/postgres/guide.rs",
-    "examples/long-operations/axum/src/api.rs",
-    "examples/long-operations/axum/src/worker.rs",
     "examples/payment/src/api.rs",
     "examples/payment/src/payments.rs",
 ];

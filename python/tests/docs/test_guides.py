@@ -7,12 +7,14 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Annotated, Any
 from unittest.mock import Mock
 
+import asyncpg
 import pytest
 from fastapi import APIRouter, Depends, FastAPI, HTTPException
 from fastapi.testclient import TestClient
@@ -21,7 +23,8 @@ from sqlalchemy.ext.asyncio import create_async_engine
 from sqlmodel import Field, Session, SQLModel
 
 import oncekey
-from tests.support.docs import CONSUMERS, DOCS, JOBS, samples
+from oncekey.fastapi import Idempotency
+from tests.support.docs import DOCS, samples
 from tests.support.harness import APPS, PACKAGE, ROOT, Database, is_replay
 
 FASTAPI = DOCS / "python/fastapi.md"
@@ -66,17 +69,12 @@ NAMES = {
     **dict.fromkeys(["WalletRow", "current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "debit_wallet", "place_order", "save_order", "send_reminder"], "Any"),
     **dict.fromkeys(["ApiKey", "bank", "bearer", "graphql_view", "logger", "require_admin"], "Any"),
-    **dict.fromkeys(["IntegrityError", "grant_credits", "restore_credits", "revoke_credits"], "Any"),
-    **dict.fromkeys(["bolt", "bolt_handler", "flask", "InvitationRow", "async_engine", "send_invitation"], "Any"),
+    "IntegrityError": "Any",
+    **dict.fromkeys(["InvitationRow", "async_engine", "send_invitation"], "Any"),
     **dict.fromkeys(["bill", "mark_as_paid", "Base", "celery", "queue"], "Any"),
     **dict.fromkeys(["email_receipt", "take_receipt", "delete_receipt"], "Any"),
-    **dict.fromkeys(["Checkout", "queue_delivery", "queue_refund", "stripe_client"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
-
-
-# `examples/test_payments.py` runs these, as part of the example.
-PAYMENT_SAMPLES = samples(CONSUMERS, "A payment that survives a crash")
 
 
 def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
@@ -84,17 +82,11 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     # The compatibility suite runs the clients, and the tutorials have a test of their own.
     pages.remove(DOCS / "clients/write-a-client.md")
     pages.remove(DOCS / "clients/retry-libraries.md")
-    pages.remove(
-        DOCS / "python/long-operations.md"
-    )  # `examples/test_long_operations.py` runs its samples, as part of the example.
-    # The samples of these pages continue each other, so their tests run them together.
-    pages.remove(DOCS / "python/payouts.md")
+    pages.remove(DOCS / "jobs.md")  # `examples/test_long_operations.py` runs its sample, as part of the example.
+    # The samples of this page continue each other, so its test runs them together.
     pages.remove(DOCS / "python/resumable.md")
     pages.remove(ROOT / "docs/reference/python.md")  # It has signatures, which come from the package.
     found = [sample for page in pages if not page.stem.endswith("tutorial") for sample in samples(page)]
-    found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
-    # Only the full tier installs PgQueuer, and `test_jobs.py` runs its samples there.
-    found = [sample for sample in found if sample not in samples(JOBS, "PgQueuer for asyncpg")]
     control = "oncekey.once(engine, lambda db, cents: cents, scope='a', key='b')"
     for number, sample in enumerate([control, *found]):
         defined = re.findall(r"(?:class|def|import) (\w+)", sample)
@@ -185,7 +177,14 @@ def test_asyncpg_sample_commits_its_row_together_with_the_response() -> None:
     database = Database.create()
     database.execute("CREATE TABLE orders (id serial, sku text)")
     names: dict[str, Any] = {"NewOrder": Row, "DATABASE_URL": database.url(), "current_account_id": lambda: 7}
-    exec(samples(DOCS / "python/fastapi-database.md", "Without SQLAlchemy")[0], names)
+
+    @asynccontextmanager
+    async def lifespan(app: FastAPI) -> AsyncIterator[None]:
+        async with asyncpg.create_pool(database.url()) as app.state.pool:
+            yield
+
+    names |= {"app": FastAPI(lifespan=lifespan), "Idempotency": Idempotency, "Annotated": Annotated, "Depends": Depends}
+    exec(samples(DOCS / "python/fastapi-database.md", "asyncpg, psycopg and SQLAlchemy Core")[0], names)
     with TestClient(names["app"]) as client:
         assert post_twice(client, "/orders") == REPLAYED
     assert database.count("orders") == 1
@@ -211,9 +210,17 @@ def test_fastapi_guide_checks_access_before_a_replay() -> None:
 
 
 def test_unchanged_fastapi_handlers_replay_unless_they_are_exempt() -> None:
-    route, router, options = samples(DOCS / "python/fastapi-at-most-once.md")
-    lines = ["from oncekey.fastapi import Idempotency", options, "idempotency.init_app(app)", route, router]
-    names = run_fastapi_sample(Database.create(), "\n".join(lines))
+    setup = """
+from oncekey.fastapi import Idempotency
+
+idempotency = Idempotency(engine, scope=current_account_id, commits_before_response=True)
+idempotency.init_app(app)
+
+@app.post("/refunds", dependencies=[Depends(idempotency.at_most_once())])
+def create_refund(db: Annotated[Session, Depends(get_db)]) -> None: ...
+"""
+    (router,) = samples(DOCS / "python/fastapi-database.md", "Handlers that you cannot change")
+    names = run_fastapi_sample(Database.create(), setup + router)
     names["app"].include_router(names["router"])
     with TestClient(names["app"]) as client:
         assert post_twice(client, "/refunds") == REPLAYED
@@ -225,11 +232,11 @@ def test_django_samples_replay() -> None:
     url, guide = Database.create(install=False).url(), DOCS / "python/django.md"
     (settings,) = samples(guide, "Install")
     view, viewset = samples(guide, "Decorate a view")
-    guest_settings, sign_up = samples(DOCS / "python/django-guests.md")
     whole_api = DOCS / "python/django-whole-api.md"
+    api_settings, guest_settings, sign_up = samples(whole_api)
     found = [
         settings,
-        *samples(whole_api),
+        api_settings,
         *re.findall(r'To cover every language, write `"(.+?)"`', whole_api.read_text()),
         guest_settings,
         view,
@@ -237,8 +244,8 @@ def test_django_samples_replay() -> None:
         *samples(DOCS / "python/modes.md", "At-most-once routes"),
         viewset,
         sign_up.replace(": ...", ": return HttpResponse(status=201)"),
-        *samples(DOCS / "python/django-scopes.md"),
-        *samples(DOCS / "python/graphql.md"),
+        *samples(guide, "Decide who owns a key"),
+        *samples(DOCS / "python/modes.md", "GraphQL mutations"),
     ]
     subprocess.run([sys.executable, APPS / "django_guide.py", url, *found, *samples(guide, "Test it")], check=True)
 
@@ -246,9 +253,3 @@ def test_django_samples_replay() -> None:
 def test_each_rule_for_resumable_routes_prevents_its_mistake() -> None:
     environment = os.environ | {"DATABASE_URL": Database.create(install=False).url()}
     subprocess.run([sys.executable, APPS / "django_resumable_guide.py"], env=environment, check=True)
-
-
-def test_payment_samples_are_the_code_of_the_example() -> None:
-    example = "".join((ROOT / "examples/fastapi" / name).read_text() for name in ("payments.py", "close_abandoned.py"))
-    assert PAYMENT_SAMPLES
-    assert [sample for sample in PAYMENT_SAMPLES if sample not in example] == []

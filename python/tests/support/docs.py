@@ -6,8 +6,6 @@ from pathlib import Path
 from tests.support.harness import ROOT
 
 DOCS = ROOT / "docs"
-CONSUMERS = DOCS / "python/consumers-and-payments.md"
-JOBS = DOCS / "python/jobs.md"
 
 
 def samples(page: Path, heading: str = "") -> list[str]:

@@ -58,7 +58,7 @@ pub(super) fn build(binary: &Path, output: &Path) -> Result<PathBuf> {
     Ok(archive)
 }
 
-/// Extracts the archive as the installation guide does, runs the binary and lints the other files.
+/// Extracts the archive as the deployment guide does, runs the binary and lints the other files.
 pub(super) fn check(archive: &Path) -> Result {
     let prefix = scratch_dir("archive-check")?;
     run(Command::new("tar").args(["--extract", "--strip-components=1", "--file"]).arg(archive).current_dir(&prefix))?;
