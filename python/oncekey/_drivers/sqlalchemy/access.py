@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session
 
 from oncekey._drivers import base
 from oncekey._drivers.sql_text import is_write
-from oncekey._drivers.sqlalchemy.joinable import JoinableConnection
+from oncekey._drivers.sqlalchemy.joining.host import JoinableConnection
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 from oncekey._drivers.sqlalchemy.registries import is_thread_local
 from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Caller, Permission, Role, decide

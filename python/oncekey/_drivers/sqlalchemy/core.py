@@ -9,7 +9,7 @@ from sqlalchemy import event
 from oncekey._drivers.base import TransactionState
 from oncekey._drivers.sqlalchemy.callbacks import Callbacks
 from oncekey._drivers.sqlalchemy.connection import raise_if_aborted
-from oncekey._drivers.sqlalchemy.joinable import JoinableConnection
+from oncekey._drivers.sqlalchemy.joining.host import JoinableConnection
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 
 

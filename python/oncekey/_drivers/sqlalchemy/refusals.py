@@ -57,13 +57,13 @@ class Refusal(Enum):
     )
     ABANDONED = "this handler's request has ended, and its transaction was rolled back"
 
-    # How a joined session reaches oncekey's connection (`units.py`)
+    # How a joined session reaches oncekey's connection (`joining/units.py`)
 
     OTHER_ENGINE = "a `JoiningSession` must use the same engine as oncekey's transaction"
     OTHER_OPTION = "a `JoiningSession` must have the same {name} as oncekey's connection; set it on the engine"
     OWN_CONNECTION = "this `JoiningSession` has opened its own connection; its `get_bind` must call `super().get_bind`"
 
-    # What several sessions have done on that connection (`savepoints.py`), or to a queue (`queues.py`)
+    # What several sessions have done on that connection (`joining/savepoints.py`), or to a queue (`queues.py`)
 
     NOT_NESTED = (
         "`JoiningSession`s share oncekey's connection, so they must be strictly nested: finish the inner one before "

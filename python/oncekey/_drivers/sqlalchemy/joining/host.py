@@ -8,13 +8,13 @@ from sqlalchemy.orm import Session
 
 from oncekey._drivers.base import handlers_connection, unjoined_sessions
 from oncekey._drivers.sqlalchemy.callbacks import DeferringConnection
-from oncekey._drivers.sqlalchemy.leftovers import Leftovers
+from oncekey._drivers.sqlalchemy.joining.leftovers import Leftovers
+from oncekey._drivers.sqlalchemy.joining.units import Unit, Units
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
 from oncekey._drivers.sqlalchemy.queues import Queues
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 from oncekey._drivers.sqlalchemy.rules import Action, Caller, decide
 from oncekey._drivers.sqlalchemy.state import state_of
-from oncekey._drivers.sqlalchemy.units import Unit, Units
 
 
 class JoinableConnection(DeferringConnection):

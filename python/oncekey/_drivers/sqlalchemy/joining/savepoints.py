@@ -21,9 +21,15 @@ from sqlalchemy import Connection, event
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
+from oncekey._drivers.sqlalchemy.joining.senders import Senders
+from oncekey._drivers.sqlalchemy.joining.statements import (
+    Effect,
+    Effects,
+    effects_of,
+    may_write,
+    parse_savepoint_command,
+)
 from oncekey._drivers.sqlalchemy.refusals import Refusal
-from oncekey._drivers.sqlalchemy.senders import Senders
-from oncekey._drivers.sqlalchemy.statements import Effect, Effects, effects_of, may_write, parse_savepoint_command
 from oncekey._errors import TransactionError
 
 # The execution option that marks the ledger's own statements.

@@ -1,4 +1,4 @@
-"""Stands in for the commit of a session that works in oncekey's transaction, for `commit_or_flush`.
+"""Stands in for the commit of a joined session, for `commit_or_flush`.
 
 A joined session's `after_commit` listeners run after oncekey's commit, once for each `commit_or_flush`, and before that
 call's `then`. They run at once if oncekey has only a savepoint in the application's transaction, as with `join=True`.
@@ -10,28 +10,10 @@ from functools import partial
 
 from sqlalchemy.orm import Session
 
-from oncekey._drivers.sqlalchemy.access import check
 from oncekey._drivers.sqlalchemy.callbacks import Callback
+from oncekey._drivers.sqlalchemy.joining.units import Unit
 from oncekey._drivers.sqlalchemy.listeners import has_commit_listeners
 from oncekey._drivers.sqlalchemy.objects import flush_all
-from oncekey._drivers.sqlalchemy.registries import unwrap
-from oncekey._drivers.sqlalchemy.rules import Action
-from oncekey._drivers.sqlalchemy.state import SessionAdapter
-from oncekey._drivers.sqlalchemy.units import Unit
-
-
-def find_committer(source: object) -> "SessionAdapter | UnitCommitter | None":
-    """Returns what stands in for the commit of the session behind `source`, or None if the caller may really commit.
-
-    Raises `TransactionError` if the rules refuse `commit_or_flush`.
-    """
-    session = unwrap(source)
-    if session is None:
-        return None  # The session is a test's mock.
-    state = check(session, Action.COMMIT_OR_FLUSH)
-    if state.adapters:
-        return state.adapters[0]
-    return None if state.unit is None else UnitCommitter(state.unit)
 
 
 class UnitCommitter:

@@ -7,13 +7,13 @@ from sqlalchemy import Connection, Engine, NestedTransaction
 from sqlalchemy.orm import Session
 
 from oncekey._drivers.sqlalchemy.callbacks import DeferringConnection
+from oncekey._drivers.sqlalchemy.joining.savepoints import Ledger
+from oncekey._drivers.sqlalchemy.joining.senders import Senders, options_of
+from oncekey._drivers.sqlalchemy.joining.statements import Effect, Effects, may_write
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
 from oncekey._drivers.sqlalchemy.queues import TRANSACTION_EVENTS, Queues
 from oncekey._drivers.sqlalchemy.refusals import Refusal
-from oncekey._drivers.sqlalchemy.savepoints import Ledger
-from oncekey._drivers.sqlalchemy.senders import Senders, options_of
 from oncekey._drivers.sqlalchemy.snapshots import CommittedObjects
-from oncekey._drivers.sqlalchemy.statements import Effect, Effects, may_write
 
 
 class Units:

@@ -1,0 +1,1 @@
+"""Lets a `JoiningSession` work in oncekey's transaction. `pyproject.toml` lists who may import these modules."""
