@@ -7,15 +7,15 @@ from sqlalchemy.orm import Session
 
 from oncekey._drivers import base
 from oncekey._drivers.sql_text import is_write
-from oncekey._drivers.sqlalchemy.joining.host import JoinableConnection
+from oncekey._drivers.sqlalchemy.joining.host import Host
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 from oncekey._drivers.sqlalchemy.registries import is_thread_local
 from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Caller, Permission, Role, decide
 from oncekey._drivers.sqlalchemy.state import SessionState, state_of
 from oncekey._errors import TransactionError
 
-# The caller, and the adapter of the transaction that it runs in, if a session could join that.
-_Found = tuple[Caller, JoinableConnection | None]
+# The caller, and the host of the transaction that it runs in, if a session could join that.
+_Found = tuple[Caller, Host | None]
 
 _SEPARATE = (Role.EARLY, Role.REFUSED)
 
@@ -31,13 +31,13 @@ def check(session: Session, action: Action) -> SessionState:
     if state.unit is not None and action is not Action.COMMIT and state.unit.is_obsolete():
         state.unit.leave()
     role = state.role
-    caller, adapter = _find_caller(session, state, action)
+    caller, host = _find_caller(session, state, action)
     verdict = decide(role, caller, action, has_lost_lock=state.has_lost_lock)
     if isinstance(verdict, Refusal):
-        raise _report(verdict, state, adapter) from None
-    if verdict is Permission.JOIN and role is Role.IDLE and adapter is not None:
+        raise _report(verdict, state, host) from None
+    if verdict is Permission.JOIN and role is Role.IDLE and host is not None:
         if session.in_transaction():
-            adapter.add_unit(session)
+            host.add_unit(session)
         elif session.autobegin:
             session.begin()  # `after_transaction_create` calls this function again, which then adds the unit.
     elif role in _SEPARATE and decide(role, caller, Action.WRITE) is not Permission.ALLOW:
@@ -45,12 +45,12 @@ def check(session: Session, action: Action) -> SessionState:
     return state
 
 
-def _report(refusal: Refusal, state: SessionState, callers: JoinableConnection | None) -> TransactionError:
+def _report(refusal: Refusal, state: SessionState, host: Host | None) -> TransactionError:
     """Returns the error to raise. If the refusal is fatal, it fails the session's operation and the caller's."""
     error = refusal.error()
     if refusal in FATAL:
         joined = None if state.unit is None else state.unit.units.adapter
-        for adapter in (*state.adapters[-1:], joined, callers):
+        for adapter in (*state.adapters[-1:], joined, None if host is None else host.adapter):
             if adapter is not None:
                 adapter.usage_error = error
     return error
@@ -69,13 +69,13 @@ def _find_caller(session: Session, state: SessionState, action: Action) -> _Foun
         return Caller.INSIDE, None
     # Look for no further transaction if oncekey has begun one on this very session.
     is_own = state.adapters or state.is_committing
-    caller, adapter = _find_joinable(transactions) if transactions and not is_own else (Caller.OUTSIDE, None)
+    caller, host = _find_joinable(transactions) if transactions and not is_own else (Caller.OUTSIDE, None)
     if state.unit is None:
-        return caller, adapter
+        return caller, host
     if not state.unit.units.is_open:
         return caller, None  # The caller's operation has no part in what the session has lost.
     if caller is Caller.INSIDE or (caller is Caller.OUTSIDE and is_thread_local(session)):
-        return Caller.OTHER_OPERATION, adapter
+        return Caller.OTHER_OPERATION, host
     return caller, None
 
 
@@ -83,19 +83,21 @@ def _find_joinable(transactions: list[tuple[base.Connection, bool]]) -> _Found:
     """Looks for the innermost of the caller's transactions that a session can join."""
     joinable = []
     for adapter, has_failed in transactions:
-        if not isinstance(adapter, JoinableConnection):
+        # Recognize SQLAlchemy's adapters by their host. Their classes import this module.
+        host: Host | None = getattr(adapter, "host", None)
+        if host is None:
             if has_failed or adapter.in_transaction():
                 return Caller.OTHER_DRIVER, None
-        elif adapter.accepts_units:
+        elif host.accepts_units:
             # Skip a session that has itself joined a transaction, which follows in this list.
-            if not isinstance(adapter.synchronous, Session) or state_of(adapter.synchronous).unit is None:
-                joinable.append(adapter)
-        elif has_failed or (adapter.leftovers is not None and adapter.leftovers.include_caller()):
+            if not isinstance(own := host.adapter.synchronous, Session) or state_of(own).unit is None:
+                joinable.append(host)
+        elif has_failed or (host.leftovers is not None and host.leftovers.include_caller()):
             return Caller.LEFTOVER, None
     if not joinable:
         return Caller.OUTSIDE, None
     # Take the outermost adapter of a session or a connection, because `once(join=True)` only sets a savepoint on it.
-    return Caller.INSIDE, [each for each in joinable if each.synchronous is joinable[0].synchronous][-1]
+    return Caller.INSIDE, [each for each in joinable if each.adapter.synchronous is joinable[0].adapter.synchronous][-1]
 
 
 def guard_statements(session: Session) -> None:
@@ -117,8 +119,9 @@ def _check_statement(session: Session, connection: Connection, _cursor: object, 
     state = state_of(session)
     if state.role not in _SEPARATE:
         return  # oncekey has taken the session's transaction over, or the connection has outlasted it.
-    caller, adapter = _find_caller(session, state, Action.WRITE)
+    caller, host = _find_caller(session, state, Action.WRITE)
     if decide(state.role, caller, Action.WRITE) is Permission.ALLOW:
         return
-    if adapter is None or connection not in adapter.binds():  # A test's fixture can give every session one connection.
+    # A test's fixture can give every session one connection.
+    if host is None or connection not in host.adapter.binds():
         check(session, Action.WRITE if is_write(statement) else Action.READ)

@@ -1,5 +1,6 @@
 """Begins and ends oncekey's transaction on a connection of SQLAlchemy Core."""
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -7,13 +8,14 @@ import sqlalchemy
 from sqlalchemy import event
 
 from oncekey._drivers.base import TransactionState
-from oncekey._drivers.sqlalchemy.callbacks import Callbacks
+from oncekey._drivers.sqlalchemy.callbacks import Callbacks, DeferringConnection
 from oncekey._drivers.sqlalchemy.connection import raise_if_aborted
-from oncekey._drivers.sqlalchemy.joining.host import JoinableConnection
+from oncekey._drivers.sqlalchemy.joining.host import Host
+from oncekey._drivers.sqlalchemy.joining.leftovers import Leftovers
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 
 
-class CoreConnection(JoinableConnection):
+class CoreConnection(DeferringConnection):
     # The transaction that holds the claim: the connection's own, or a savepoint in it.
     _transaction: sqlalchemy.Transaction | None = None
 
@@ -22,6 +24,7 @@ class CoreConnection(JoinableConnection):
         self._is_borrowed = is_borrowed
         self.synchronous = self._connection()
         self.callbacks = Callbacks()
+        self.host = Host(self)
 
     @property
     def commits_for_real(self) -> bool:
@@ -45,7 +48,7 @@ class CoreConnection(JoinableConnection):
         else:
             self._transaction = connection.get_transaction() or await self.call(connection.begin)
         event.listen(connection, "commit", self._refuse_commit)
-        self._accept_units()
+        self.host.open()
 
     def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
         self.usage_error = Refusal.COMMITTED_OWN.error()
@@ -56,7 +59,7 @@ class CoreConnection(JoinableConnection):
 
     async def prepare_commit(self) -> TransactionState:
         assert self._transaction is not None
-        await self._prepare_units()
+        await self.host.prepare_commit()
         if not self._has_claim:
             await self.call(lambda: raise_if_aborted(self._connection()))
         return TransactionState.INTACT if self._transaction.is_active else TransactionState.RESTARTED
@@ -72,7 +75,7 @@ class CoreConnection(JoinableConnection):
         transaction = self._transaction
         self._transaction = None
         if transaction is not None:
-            await self._abort_running_statement()
+            await self.host.abort_running_statement()
             self._detach()
             self.callbacks.discard_all()
             with suppress(Exception):
@@ -85,7 +88,13 @@ class CoreConnection(JoinableConnection):
         """
         return transaction if isinstance(transaction, sqlalchemy.NestedTransaction) else self._connection()
 
+    def refuse_commits(self, is_refused: Callable[[], bool]) -> None:
+        self.host.leftovers = Leftovers(self, is_refused)
+
+    def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:
+        self.refuse_commits(is_refused)
+
     def _detach(self) -> None:
-        self._close_units()
+        self.host.close()
         if event.contains(self._connection(), "commit", self._refuse_commit):
             event.remove(self._connection(), "commit", self._refuse_commit)

@@ -1,14 +1,17 @@
 """Opens oncekey's transaction to joining sessions, and closes it to them before it ends."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from typing import cast
+from weakref import ref
 
 from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, SessionTransaction
 
 from oncekey._drivers.base import handlers_connection, unjoined_sessions
 from oncekey._drivers.sqlalchemy.callbacks import DeferringConnection
 from oncekey._drivers.sqlalchemy.joining.leftovers import Leftovers
+from oncekey._drivers.sqlalchemy.joining.savepoints import ledger_of
 from oncekey._drivers.sqlalchemy.joining.units import Unit, Units
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
 from oncekey._drivers.sqlalchemy.queues import Queues
@@ -17,71 +20,63 @@ from oncekey._drivers.sqlalchemy.rules import Action, Caller, decide
 from oncekey._drivers.sqlalchemy.state import state_of
 
 
-class JoinableConnection(DeferringConnection):
-    """A session or a connection of SQLAlchemy, whose transaction a `JoiningSession` can join."""
+class Host:
+    """The part of an adapter through which a `JoiningSession` joins that adapter's transaction."""
 
     accepts_units = False
-    """Whether a `JoiningSession` may join. That holds from `begin` until oncekey prepares to commit, or rolls back."""
+    """Whether a `JoiningSession` may join. That holds from `open` until `prepare_commit` or `close`."""
 
     leftovers: Leftovers | None = None
     """Set once a route is rolling back."""
 
     _units: Units | None = None  # Set once a `JoiningSession` has joined the open transaction.
-    _early_sessions: Sequence[Session] = ()  # The request's `JoiningSession`s that had connected before `begin`.
+    _early_sessions: Sequence[Session] = ()  # The request's `JoiningSession`s that had connected before `open`.
 
-    def refuse_commits(self, is_refused: Callable[[], bool]) -> None:
-        self.leftovers = Leftovers(self, is_refused)
+    def __init__(self, adapter: DeferringConnection) -> None:
+        # Refer weakly to the adapter, which holds this object. Only a garbage collection would free a cycle.
+        self._adapter = ref(adapter)
 
-    def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:
-        self.refuse_commits(is_refused)
+    @property
+    def adapter(self) -> DeferringConnection:
+        return cast(DeferringConnection, self._adapter())
+
+    def open(self) -> None:
+        self.accepts_units = True
+        if (sessions := unjoined_sessions.get()) and sessions.tasks and handlers_connection.get() is self.adapter:
+            self._early_sessions = sessions.of_request()
 
     def add_unit(self, session: Session) -> None:
-        """Joins the open transaction of `session` to this one."""
+        """Joins the open transaction of `session` to the adapter's."""
         if self._units is None:
-            self.was_joined = True
-            self._units = Units(self)
-            if isinstance(self.synchronous, Session):
-                state_of(self.synchronous).senders = self._units.senders
+            self.adapter.was_joined = True
+            self._units = Units(self.adapter)
+            if isinstance(own := self.adapter.synchronous, Session):
+                state_of(own).senders = self._units.senders
         state = state_of(session)
         state.queues = state.queues or Queues()
         state.senders = self._units.senders
         state.unit = Unit(session, self._units, state.queues)
 
-    def _accept_units(self) -> None:
-        self.accepts_units = True
-        if (sessions := unjoined_sessions.get()) and sessions.tasks and handlers_connection.get() is self:
-            self._early_sessions = sessions.of_request()
-
-    async def _prepare_units(self) -> None:
+    async def prepare_commit(self) -> None:
         """Ends the units before oncekey's commit. Refuses if that would lose a session's changes."""
         self.accepts_units = False
         if self._early_sessions or self._units is not None:
             joined = () if self._units is None else self._units.by_session
             for _, refusal in _refuse_kept_changes([*self._early_sessions, *joined]):
-                self.refuse(refusal.error())
-        if self._units is not None:
-            await self.call(self._end_units)
+                self.adapter.refuse(refusal.error())
+        if (units := self._units) is not None:
+            await self.adapter.call(lambda: _end_units(units))
 
-    def _end_units(self) -> None:
-        assert self._units is not None
-        for session in self._units.prepare_commit():
-            # Begin a transaction, so that the refusal ends when the application rolls back or closes the session.
-            # That fails inside `with session.begin()`, where SQLAlchemy itself refuses further statements.
-            with suppress(InvalidRequestError):
-                session.begin()
-                state_of(session).has_lost_lock = True
-        self._units.check_queues()
-
-    async def _abort_running_statement(self) -> None:
+    async def abort_running_statement(self) -> None:
         """Closes the connection if another task's joined session is waiting for a statement's result on it.
 
         asyncpg would refuse the ROLLBACK, and the connection would return to its pool in an open transaction.
         """
         ledger = None if self._units is None else self._units.ledger
-        if ledger is not None and ledger.is_busy and self.is_async:
-            await self.call(ledger.connection.invalidate)
+        if ledger is not None and ledger.is_busy and self.adapter.is_async:
+            await self.adapter.call(ledger.connection.invalidate)
 
-    def _close_units(self) -> None:
+    def close(self) -> None:
         self.accepts_units = False
         if self._early_sessions:
             # A dependency could otherwise commit these changes after its `yield`, without the key.
@@ -90,9 +85,31 @@ class JoinableConnection(DeferringConnection):
             self._early_sessions = ()
         if (units := self._units) is not None:
             self._units = None
-            if isinstance(self.synchronous, Session):
-                state_of(self.synchronous).senders = None
+            if isinstance(own := self.adapter.synchronous, Session):
+                state_of(own).senders = None
             units.close()
+
+
+def undo_function(savepoint: SessionTransaction) -> None:
+    """Rolls back the function of `once(join=True)`, together with the sessions that have joined during it."""
+    ledgers = list(filter(None, map(ledger_of, state_of(savepoint.session).connections)))
+    for ledger in ledgers:
+        ledger.is_undoing_function = True
+    try:
+        savepoint.rollback()
+    finally:
+        for ledger in ledgers:
+            ledger.is_undoing_function = False
+
+
+def _end_units(units: Units) -> None:
+    for session in units.prepare_commit():
+        # Begin a transaction, so that the refusal ends when the application rolls back or closes the session.
+        # That fails inside `with session.begin()`, where SQLAlchemy itself refuses further statements.
+        with suppress(InvalidRequestError):
+            session.begin()
+            state_of(session).has_lost_lock = True
+    units.check_queues()
 
 
 def _refuse_kept_changes(sessions: Sequence[Session]) -> Iterator[tuple[Session, Refusal]]:

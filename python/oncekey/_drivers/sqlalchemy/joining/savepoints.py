@@ -11,8 +11,8 @@ that session's writes (protocol rule Q16), so it has one of three results:
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, NoReturn
 from weakref import WeakValueDictionary
@@ -81,7 +81,8 @@ class Ledger:
         # What each session has done since its last `commit_or_flush`, even if that was rolled back.
         self.since_commit: defaultdict[object, Effects] = defaultdict(set)
         self._running: list[object] = []  # The execution contexts of the statements that await their results.
-        self._is_undoing_function = False
+        # Whether a rollback may undo anyone's writes. That is right for the rollback of a failed `once(join=True)`.
+        self.is_undoing_function = False
         event.listen(connection, "before_cursor_execute", self._before, named=True)
         event.listen(connection, "after_cursor_execute", self._after, named=True)
         _ledgers[connection] = self
@@ -89,15 +90,6 @@ class Ledger:
     def close(self) -> None:
         event.remove(self.connection, "before_cursor_execute", self._before)
         event.remove(self.connection, "after_cursor_execute", self._after)
-
-    @contextmanager
-    def undoing_function(self) -> Iterator[None]:
-        """Lets the block undo anyone's writes. That is right for the rollback of a failed `once(join=True)`."""
-        self._is_undoing_function = True
-        try:
-            yield
-        finally:
-            self._is_undoing_function = False
 
     def _sender_of(self, context: Any) -> object:
         if (sender := self._senders.find(context)) is not None:
@@ -131,7 +123,7 @@ class Ledger:
             self._refuse(Refusal.NOT_NESTED.error())
         for each in inner:
             each.hand_effects_to(ended)
-        if command == "ROLLBACK" and not self._is_undoing_function:
+        if command == "ROLLBACK" and not self.is_undoing_function:
             self._prepare_rollback(ended)
 
     def _after(self, *, statement: str, context: Any, **_: object) -> None:
