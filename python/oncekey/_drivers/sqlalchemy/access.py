@@ -1,21 +1,17 @@
-"""Finds out who is using a session, asks `rules.py` what the session may do, and carries that decision out."""
+"""Asks `rules.py` what a session may do for its caller, and carries that decision out."""
 
 from functools import partial
 
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
-from oncekey._drivers import base
 from oncekey._drivers.sql_text import is_write
+from oncekey._drivers.sqlalchemy.callers import find_caller
 from oncekey._drivers.sqlalchemy.joining.host import Host
 from oncekey._drivers.sqlalchemy.refusals import Refusal
-from oncekey._drivers.sqlalchemy.registries import is_thread_local
-from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Caller, Permission, Role, decide
+from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Permission, Role, decide
 from oncekey._drivers.sqlalchemy.state import SessionState, state_of
 from oncekey._errors import TransactionError
-
-# The caller, and the host of the transaction that it runs in, if a session could join that.
-_Found = tuple[Caller, Host | None]
 
 _SEPARATE = (Role.EARLY, Role.REFUSED)
 
@@ -31,7 +27,7 @@ def check(session: Session, action: Action) -> SessionState:
     if state.unit is not None and action is not Action.COMMIT and state.unit.is_obsolete():
         state.unit.leave()
     role = state.role
-    caller, host = _find_caller(session, state, action)
+    caller, host = find_caller(session, state, action)
     verdict = decide(role, caller, action, has_lost_lock=state.has_lost_lock)
     if isinstance(verdict, Refusal):
         raise _report(verdict, state, host) from None
@@ -56,50 +52,6 @@ def _report(refusal: Refusal, state: SessionState, host: Host | None) -> Transac
     return error
 
 
-def _find_caller(session: Session, state: SessionState, action: Action) -> _Found:
-    if state.is_leftover is not None and state.is_leftover():
-        if state.is_abandoned:
-            return Caller.ABANDONED, None
-        if action is Action.COMMIT_OR_FLUSH:
-            return Caller.LEFTOVER, None
-    if not state.can_join:
-        return Caller.OUTSIDE, None
-    transactions = base.enclosing_transactions()
-    if state.unit is not None and any(each is state.unit.units.adapter for each, _ in transactions):
-        return Caller.INSIDE, None
-    # Look for no further transaction if oncekey has begun one on this very session.
-    is_own = state.adapters or state.is_committing
-    caller, host = _find_joinable(transactions) if transactions and not is_own else (Caller.OUTSIDE, None)
-    if state.unit is None:
-        return caller, host
-    if not state.unit.units.is_open:
-        return caller, None  # The caller's operation has no part in what the session has lost.
-    if caller is Caller.INSIDE or (caller is Caller.OUTSIDE and is_thread_local(session)):
-        return Caller.OTHER_OPERATION, host
-    return caller, None
-
-
-def _find_joinable(transactions: list[tuple[base.Connection, bool]]) -> _Found:
-    """Looks for the innermost of the caller's transactions that a session can join."""
-    joinable = []
-    for adapter, has_failed in transactions:
-        # Recognize SQLAlchemy's adapters by their host. Their classes import this module.
-        host: Host | None = getattr(adapter, "host", None)
-        if host is None:
-            if has_failed or adapter.in_transaction():
-                return Caller.OTHER_DRIVER, None
-        elif host.accepts_units:
-            # Skip a session that has itself joined a transaction, which follows in this list.
-            if not isinstance(own := host.adapter.synchronous, Session) or state_of(own).unit is None:
-                joinable.append(host)
-        elif has_failed or (host.leftovers is not None and host.leftovers.include_caller()):
-            return Caller.LEFTOVER, None
-    if not joinable:
-        return Caller.OUTSIDE, None
-    # Take the outermost adapter of a session or a connection, because `once(join=True)` only sets a savepoint on it.
-    return Caller.INSIDE, [each for each in joinable if each.adapter.synchronous is joinable[0].adapter.synchronous][-1]
-
-
 def guard_statements(session: Session) -> None:
     """Checks each statement on a `JoiningSession`'s own connections, because not every write has a session event.
 
@@ -119,7 +71,7 @@ def _check_statement(session: Session, connection: Connection, _cursor: object, 
     state = state_of(session)
     if state.role not in _SEPARATE:
         return  # oncekey has taken the session's transaction over, or the connection has outlasted it.
-    caller, host = _find_caller(session, state, Action.WRITE)
+    caller, host = find_caller(session, state, Action.WRITE)
     if decide(state.role, caller, Action.WRITE) is Permission.ALLOW:
         return
     # A test's fixture can give every session one connection.

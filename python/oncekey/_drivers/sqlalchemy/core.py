@@ -9,9 +9,9 @@ from sqlalchemy import event
 
 from oncekey._drivers.base import TransactionState
 from oncekey._drivers.sqlalchemy.callbacks import Callbacks, DeferringConnection
+from oncekey._drivers.sqlalchemy.callers import recognize_leftovers
 from oncekey._drivers.sqlalchemy.connection import raise_if_aborted
 from oncekey._drivers.sqlalchemy.joining.host import Host
-from oncekey._drivers.sqlalchemy.joining.leftovers import Leftovers
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 
 
@@ -89,7 +89,7 @@ class CoreConnection(DeferringConnection):
         return transaction if isinstance(transaction, sqlalchemy.NestedTransaction) else self._connection()
 
     def refuse_commits(self, is_refused: Callable[[], bool]) -> None:
-        self.host.leftovers = Leftovers(self, is_refused)
+        self.host.is_leftover = recognize_leftovers(self, is_refused)
 
     def refuse_transactions(self, is_refused: Callable[[], bool]) -> None:
         self.refuse_commits(is_refused)

@@ -55,7 +55,7 @@ class Caller(Enum):
     """In a task, a thread or a dependency that goes on after its operation has rolled back.
 
     For a plain session, this applies only if it was that route's own. A `JoiningSession` in a later task that has
-    only inherited the context is `OUTSIDE`, once the handler's own tasks have ended (`leftovers.py`).
+    only inherited the context is `OUTSIDE`, once the handler's own tasks have ended (`callers.py`).
     """
 
     ABANDONED = auto()

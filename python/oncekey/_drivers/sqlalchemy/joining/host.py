@@ -1,6 +1,6 @@
 """Opens oncekey's transaction to joining sessions, and closes it to them before it ends."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import cast
 from weakref import ref
@@ -10,7 +10,6 @@ from sqlalchemy.orm import Session, SessionTransaction
 
 from oncekey._drivers.base import handlers_connection, unjoined_sessions
 from oncekey._drivers.sqlalchemy.callbacks import DeferringConnection
-from oncekey._drivers.sqlalchemy.joining.leftovers import Leftovers
 from oncekey._drivers.sqlalchemy.joining.savepoints import ledger_of
 from oncekey._drivers.sqlalchemy.joining.units import Unit, Units
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
@@ -26,8 +25,8 @@ class Host:
     accepts_units = False
     """Whether a `JoiningSession` may join. That holds from `open` until `prepare_commit` or `close`."""
 
-    leftovers: Leftovers | None = None
-    """Set once a route is rolling back."""
+    is_leftover: Callable[[], bool] | None = None
+    """Set once a route is rolling back. It returns whether the caller is a task or a thread of that route's handler."""
 
     _units: Units | None = None  # Set once a `JoiningSession` has joined the open transaction.
     _early_sessions: Sequence[Session] = ()  # The request's `JoiningSession`s that had connected before `open`.
