@@ -9,11 +9,9 @@ from oncekey._drivers.sql_text import is_write
 from oncekey._drivers.sqlalchemy.callers import find_caller
 from oncekey._drivers.sqlalchemy.joining.host import Host
 from oncekey._drivers.sqlalchemy.refusals import Refusal
-from oncekey._drivers.sqlalchemy.rules import FATAL, Action, Permission, Role, decide
+from oncekey._drivers.sqlalchemy.rules import FATAL, SEPARATE, Action, Permission, Role, decide
 from oncekey._drivers.sqlalchemy.state import SessionState, state_of
 from oncekey._errors import TransactionError
-
-_SEPARATE = (Role.EARLY, Role.REFUSED)
 
 
 def check(session: Session, action: Action) -> SessionState:
@@ -36,7 +34,7 @@ def check(session: Session, action: Action) -> SessionState:
             host.add_unit(session)
         elif session.autobegin:
             session.begin()  # `after_transaction_create` calls this function again, which then adds the unit.
-    elif role in _SEPARATE and decide(role, caller, Action.WRITE) is not Permission.ALLOW:
+    elif role in SEPARATE and decide(role, caller, Action.WRITE) is not Permission.ALLOW:
         guard_statements(session)
     return state
 
@@ -59,7 +57,7 @@ def guard_statements(session: Session) -> None:
     takes the connection, on which it can then write without the session.
     """
     state = state_of(session)
-    if state.role not in _SEPARATE or isinstance(session.bind, Connection):
+    if state.role not in SEPARATE or isinstance(session.bind, Connection):
         return
     for connection in state.connections:
         if connection not in state.guarded_connections:
@@ -69,7 +67,7 @@ def guard_statements(session: Session) -> None:
 
 def _check_statement(session: Session, connection: Connection, _cursor: object, statement: str, *_: object) -> None:
     state = state_of(session)
-    if state.role not in _SEPARATE:
+    if state.role not in SEPARATE:
         return  # oncekey has taken the session's transaction over, or the connection has outlasted it.
     caller, host = find_caller(session, state, Action.WRITE)
     if decide(state.role, caller, Action.WRITE) is Permission.ALLOW:

@@ -108,8 +108,18 @@ FATAL = frozenset(
 )
 """The refusals that fail the session's operation and the caller's, even if the application catches the error."""
 
+SEPARATE = (Role.EARLY, Role.REFUSED)
+"""The roles of a `JoiningSession` on its own connection, whose writes would commit without the key."""
+
 # The callers for which a `JoiningSession` has no transaction to join, although it must not commit alone either.
 _UNJOINABLE = {Caller.LEFTOVER: Refusal.ROLLED_BACK, Caller.OTHER_DRIVER: Refusal.OTHER_DRIVER}
+
+# The verdicts for an outlived session that differ from `Refusal.OUTLIVED`.
+_OUTLIVED: dict[Action, Verdict] = {
+    Action.CHANGE: Permission.ALLOW,  # The flush is refused when it asks for the connection.
+    Action.COMMIT: Refusal.COMMITTED_JOINED,
+    Action.KEEP_CHANGES: Refusal.UNCOMMITTED,
+}
 
 
 def decide(role: Role, caller: Caller, action: Action, *, has_lost_lock: bool = False) -> Verdict:
@@ -120,66 +130,37 @@ def decide(role: Role, caller: Caller, action: Action, *, has_lost_lock: bool = 
     if caller is Caller.ABANDONED:
         # Refuse even a read. Nobody would end its transaction, so its row locks would stay held.
         return Refusal.PARTIAL_COMMIT if action is Action.COMMIT_OR_FLUSH else Refusal.ABANDONED
-    match role:
-        case Role.PLAIN:
-            is_partial = caller is Caller.LEFTOVER and action is Action.COMMIT_OR_FLUSH
-            return Refusal.PARTIAL_COMMIT if is_partial else Permission.ALLOW
-        case Role.OWN:
-            return Refusal.COMMITTED_OWN if action is Action.COMMIT else Permission.JOIN
-        case Role.IDLE:
-            return _decide_idle(caller, action)
-        case Role.JOINED:
-            return _decide_joined(caller, action)
-        case Role.OUTLIVED:
-            return _decide_outlived(action)
-        case Role.EARLY:
-            return _decide_separate(caller, action, Refusal.BEGAN_EARLIER)
-        case Role.REFUSED:
-            reason = Refusal.LOST_LOCK if has_lost_lock else Refusal.BEGAN_EARLIER
-            is_late_write = caller is Caller.OUTSIDE and action is Action.WRITE
-            return reason if is_late_write else _decide_separate(caller, action, reason)
-
-
-def _decide_idle(caller: Caller, action: Action) -> Verdict:
-    if caller is Caller.OUTSIDE:
-        return Permission.ALLOW
+    if role is Role.PLAIN:
+        is_partial = caller is Caller.LEFTOVER and action is Action.COMMIT_OR_FLUSH
+        return Refusal.PARTIAL_COMMIT if is_partial else Permission.ALLOW
+    if role is Role.OWN:
+        return Refusal.COMMITTED_OWN if action is Action.COMMIT else Permission.JOIN
+    if role is Role.OUTLIVED:
+        return _OUTLIVED.get(action, Refusal.OUTLIVED)
+    if role is Role.JOINED and action is Action.READ:
+        return Permission.JOIN
     if caller in _UNJOINABLE:
         return _UNJOINABLE[caller]
-    if action is Action.KEEP_CHANGES:
-        return Refusal.BEGAN_EARLIER  # A change inside oncekey's transaction would have made the session join.
-    return Refusal.COMMITTED_JOINED if action is Action.COMMIT else Permission.JOIN
+    if role in SEPARATE:
+        is_lost_lock = role is Role.REFUSED and has_lost_lock
+        return _decide_separate(role, caller, action, Refusal.LOST_LOCK if is_lost_lock else Refusal.BEGAN_EARLIER)
+    return _decide_idle_or_joined(role, caller, action)
 
 
-def _decide_joined(caller: Caller, action: Action) -> Verdict:
-    if action is Action.READ:
-        return Permission.JOIN
-    if caller is Caller.OTHER_OPERATION:
+def _decide_separate(role: Role, caller: Caller, action: Action, reason: Refusal) -> Verdict:
+    if caller is Caller.OUTSIDE:
+        return reason if role is Role.REFUSED and action is Action.WRITE else Permission.ALLOW
+    return Permission.ALLOW if action is Action.READ else reason
+
+
+def _decide_idle_or_joined(role: Role, caller: Caller, action: Action) -> Verdict:
+    # Keep a joined session in its transaction, because a handler can pass it to a thread without its context.
+    if role is Role.IDLE and caller is Caller.OUTSIDE:
+        return Permission.ALLOW
+    if role is Role.JOINED and caller is Caller.OTHER_OPERATION:
         # Fail both operations. The caller may now close the session, which would silently undo the other one's writes.
         return Refusal.SHARED
-    if caller in _UNJOINABLE:
-        return _UNJOINABLE[caller]
-    # Accept an outside caller, because a handler can pass its session to a thread without its context.
     if action is Action.KEEP_CHANGES:
-        return Refusal.UNCOMMITTED
+        # An idle session's changes are older than oncekey's transaction, in which they would have made it join.
+        return Refusal.BEGAN_EARLIER if role is Role.IDLE else Refusal.UNCOMMITTED
     return Refusal.COMMITTED_JOINED if action is Action.COMMIT else Permission.JOIN
-
-
-def _decide_outlived(action: Action) -> Verdict:
-    match action:
-        case Action.CHANGE:
-            return Permission.ALLOW  # The flush is refused when it asks for the connection.
-        case Action.COMMIT:
-            return Refusal.COMMITTED_JOINED
-        case Action.KEEP_CHANGES:
-            return Refusal.UNCOMMITTED
-        case _:
-            return Refusal.OUTLIVED
-
-
-def _decide_separate(caller: Caller, action: Action, reason: Refusal) -> Verdict:
-    """Decides for a `JoiningSession` on its own connection, whose writes would commit without the key."""
-    if caller is Caller.OUTSIDE:
-        return Permission.ALLOW
-    if caller in _UNJOINABLE:
-        return _UNJOINABLE[caller]
-    return Permission.ALLOW if action is Action.READ else reason

@@ -14,6 +14,7 @@ from oncekey._drivers.sqlalchemy.callbacks import Callback
 from oncekey._drivers.sqlalchemy.joining.units import Unit
 from oncekey._drivers.sqlalchemy.listeners import has_commit_listeners
 from oncekey._drivers.sqlalchemy.objects import flush_all
+from oncekey._drivers.sqlalchemy.queues import TRANSACTION_EVENTS
 
 
 class UnitCommitter:
@@ -65,7 +66,9 @@ class UnitCommitter:
         has_listeners = has_commit_listeners(session)
         if has_listeners and self._adapter.commits_for_real:
             callbacks.insert(0, notify)
-            unit.watch_queues()
+            # Watch the work that waits for those listeners, which oncekey's commit then checks.
+            unit.units.queues[session] = unit.queues
+            unit.queues.note_commit(session, TRANSACTION_EVENTS)
         unit.note_commit(has_callbacks=bool(callbacks))
         try:
             # Keep SQLAlchemy's order. The release fires `after_transaction_end`, whose listeners may empty a queue.

@@ -11,16 +11,16 @@ that session's writes (protocol rule Q16), so it has one of three results:
 """
 
 from collections import defaultdict
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, NoReturn
+from typing import Any
 from weakref import WeakValueDictionary
 
 from sqlalchemy import Connection, event
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
+from oncekey._drivers.sqlalchemy.connection import SqlalchemyConnection
 from oncekey._drivers.sqlalchemy.joining.senders import Senders
 from oncekey._drivers.sqlalchemy.joining.statements import (
     Effect,
@@ -30,7 +30,6 @@ from oncekey._drivers.sqlalchemy.joining.statements import (
     parse_savepoint_command,
 )
 from oncekey._drivers.sqlalchemy.refusals import Refusal
-from oncekey._errors import TransactionError
 
 # The execution option that marks the ledger's own statements.
 _LEDGERS = "oncekey_ledger"
@@ -62,19 +61,14 @@ class _Savepoint:
 
 
 class Ledger:
-    """Watches the statements on `connection` until `close` is called.
+    """Watches the statements on `connection` until `close` is called, and reports a misuse to `adapter`."""
 
-    It reports a misuse by calling `refuse`, which must raise the error that it is given.
-    """
-
-    def __init__(
-        self, connection: Connection, senders: Senders, refuse: Callable[[TransactionError], NoReturn]
-    ) -> None:
+    def __init__(self, connection: Connection, senders: Senders, adapter: SqlalchemyConnection) -> None:
         self.connection = connection
         self.transaction = connection.get_transaction()
         self._senders = senders
         self._own = senders.own  # The session or the connection on which oncekey began the transaction.
-        self._refuse = refuse
+        self._adapter = adapter
         # The open savepoints, outermost first. The first entry stands for all that are older than the ledger.
         self._savepoints = [_Savepoint("", self._own)]
         self._misplaced: Effects = set()  # What rollbacks have wrongly undone or kept.
@@ -106,7 +100,7 @@ class Ledger:
 
     def _before(self, *, statement: str, context: Any, **_: object) -> None:
         if self._running:
-            self._refuse(Refusal.NOT_NESTED.error())
+            self._adapter.refuse(Refusal.NOT_NESTED.error())
         if not _is_ledgers(context):
             command, name = parse_savepoint_command(statement)
             if command is None:
@@ -115,12 +109,12 @@ class Ledger:
                 self._prepare_end(command, name)
         self._running.append(context)
         if len(self._running) > 1:  # Another thread has passed the first check too.
-            self._refuse(Refusal.NOT_NESTED.error())
+            self._adapter.refuse(Refusal.NOT_NESTED.error())
 
     def _prepare_end(self, command: str, name: str) -> None:
         ended, *inner = self._savepoints[self._position_of(name) :]
         if any(each.owner is not ended.owner for each in inner):
-            self._refuse(Refusal.NOT_NESTED.error())
+            self._adapter.refuse(Refusal.NOT_NESTED.error())
         for each in inner:
             each.hand_effects_to(ended)
         if command == "ROLLBACK" and not self.is_undoing_function:
@@ -213,7 +207,7 @@ class Ledger:
     def check(self) -> None:
         """Refuses to commit if a rollback has undone too much or too little."""
         if may_write(self.connection, self._misplaced):
-            self._refuse(Refusal.MIXED_ROLLBACK.error())
+            self._adapter.refuse(Refusal.MIXED_ROLLBACK.error())
 
 
 def _is_ledgers(context: Any) -> bool:

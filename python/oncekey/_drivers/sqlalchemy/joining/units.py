@@ -11,7 +11,7 @@ from oncekey._drivers.sqlalchemy.joining.savepoints import Ledger
 from oncekey._drivers.sqlalchemy.joining.senders import Senders, options_of
 from oncekey._drivers.sqlalchemy.joining.statements import Effect, Effects, may_write
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
-from oncekey._drivers.sqlalchemy.queues import TRANSACTION_EVENTS, Queues
+from oncekey._drivers.sqlalchemy.queues import Queues
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 from oncekey._drivers.sqlalchemy.snapshots import CommittedObjects
 
@@ -36,7 +36,7 @@ class Units:
         if self.ledger is None or self.ledger.transaction is not connection.get_transaction():
             if self.ledger is not None:
                 self.ledger.close()
-            self.ledger = Ledger(connection, self.senders, self.adapter.refuse)
+            self.ledger = Ledger(connection, self.senders, self.adapter)
         return self.ledger
 
     def _active_ledger(self) -> Ledger | None:
@@ -163,11 +163,6 @@ class Unit:
             self.units.adapter.refuse(Refusal.OWN_CONNECTION.error())
         self._ledger.assign_savepoint(self.session)
         self._savepoint = self._savepoint or connection.get_nested_transaction()
-
-    def watch_queues(self) -> None:
-        """Call it when the session's `after_commit` listeners begin to wait for this unit's work."""
-        self.units.queues[self.session] = self.queues
-        self.queues.note_commit(self.session, TRANSACTION_EVENTS)
 
     def note_commit(self, *, has_callbacks: bool) -> None:
         if (ledger := self.units.ledger) is not None:
