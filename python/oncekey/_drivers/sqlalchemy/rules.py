@@ -1,6 +1,22 @@
-"""Decides what a session may do, from its role, its caller and the action (protocol rule Q16).
+"""Decides what a session may do, from its role (`state.py`), its caller (`callers.py`) and the action.
 
-That rule has these decisions as a table, which a test checks. `access.py` finds the facts, and acts on the decision.
+The first row that matches applies. *Refuse* raises `TransactionError`, and *Fail* is a refusal in `FATAL`. The classes
+below define the other terms. `access.py` acts on the decision, and `tests/sqlalchemy/test_rules.py` checks this table.
+
+| Role             | Caller                   | Read   | Change | Write  | Commit | Commit or flush | Keep changes |
+|------------------|--------------------------|--------|--------|--------|--------|-----------------|--------------|
+| Any              | Abandoned                | Refuse | Refuse | Refuse | Refuse | Refuse          | Refuse       |
+| Plain            | Leftover of its route    | Allow  | Allow  | Allow  | Allow  | Refuse          | Allow        |
+| Plain            | Any                      | Allow  | Allow  | Allow  | Allow  | Allow           | Allow        |
+| Own              | Any                      | Join   | Join   | Join   | Fail   | Join            | Join         |
+| Outlived         | Any                      | Refuse | Allow  | Refuse | Fail   | Refuse          | Fail         |
+| Joined           | Leftover or other driver | Join   | Refuse | Refuse | Refuse | Refuse          | Refuse       |
+| Any              | Leftover or other driver | Refuse | Refuse | Refuse | Refuse | Refuse          | Refuse       |
+| Refused          | Outside                  | Allow  | Allow  | Fail   | Allow  | Allow           | Allow        |
+| Idle or early    | Outside                  | Allow  | Allow  | Allow  | Allow  | Allow           | Allow        |
+| Early or refused | Any                      | Allow  | Fail   | Fail   | Fail   | Fail            | Fail         |
+| Joined           | Other operation          | Join   | Fail   | Fail   | Fail   | Fail            | Fail         |
+| Idle or joined   | Any                      | Join   | Join   | Join   | Fail   | Join            | Fail         |
 """
 
 from enum import Enum, auto
@@ -54,8 +70,8 @@ class Caller(Enum):
     LEFTOVER = auto()
     """In a task, a thread or a dependency that goes on after its operation has rolled back.
 
-    For a plain session, this applies only if it was that route's own. A `JoiningSession` in a later task that has
-    only inherited the context is `OUTSIDE`, once the handler's own tasks have ended (`callers.py`).
+    A plain session has this caller only if it was a route's own, in the cases that `commit_or_flush` lists under
+    "Raises". Any other plain session counts as used from `OUTSIDE`, so it commits even in such a task or thread.
     """
 
     ABANDONED = auto()
@@ -81,7 +97,7 @@ class Action(Enum):
     """Call `commit_or_flush` or `acommit_or_flush`."""
 
     KEEP_CHANGES = auto()
-    """Still have unflushed changes when oncekey ends the caller's transaction."""
+    """Leave changes unflushed until the end of the session's operation, or of the route in which it has connected."""
 
 
 class Permission(Enum):
@@ -106,7 +122,7 @@ FATAL = frozenset(
         Refusal.SHARED,
     }
 )
-"""The refusals that fail the session's operation and the caller's, even if the application catches the error."""
+"""The refusals that also fail the open operations that are involved, even if the application catches the error."""
 
 SEPARATE = (Role.EARLY, Role.REFUSED)
 """The roles of a `JoiningSession` on its own connection, whose writes would commit without the key."""
