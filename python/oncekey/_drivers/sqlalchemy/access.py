@@ -5,9 +5,9 @@ from functools import partial
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
+from oncekey._drivers import base
 from oncekey._drivers.sql_text import is_write
 from oncekey._drivers.sqlalchemy.callers import find_caller
-from oncekey._drivers.sqlalchemy.joining.host import Host
 from oncekey._drivers.sqlalchemy.refusals import Refusal
 from oncekey._drivers.sqlalchemy.rules import FATAL, SEPARATE, Action, Permission, Role, decide
 from oncekey._drivers.sqlalchemy.state import SessionState, state_of
@@ -28,7 +28,7 @@ def check(session: Session, action: Action) -> SessionState:
     caller, host = find_caller(session, state, action)
     verdict = decide(role, caller, action, has_lost_lock=state.has_lost_lock)
     if isinstance(verdict, Refusal):
-        raise _report(verdict, state, host) from None
+        raise _report(verdict, state, None if host is None else host.adapter) from None
     if verdict is Permission.JOIN and role is Role.IDLE and host is not None:
         if session.in_transaction():
             host.add_unit(session)
@@ -39,12 +39,12 @@ def check(session: Session, action: Action) -> SessionState:
     return state
 
 
-def _report(refusal: Refusal, state: SessionState, host: Host | None) -> TransactionError:
+def _report(refusal: Refusal, state: SessionState, callers: base.Connection | None) -> TransactionError:
     """Returns the error to raise. If the refusal is fatal, it fails the session's operation and the caller's."""
     error = refusal.error()
     if refusal in FATAL:
         joined = None if state.unit is None else state.unit.units.adapter
-        for adapter in (*state.adapters[-1:], joined, None if host is None else host.adapter):
+        for adapter in (*state.adapters[-1:], joined, callers):
             if adapter is not None:
                 adapter.usage_error = error
     return error

@@ -9,13 +9,8 @@ from sqlalchemy.orm import ORMExecuteState, Session
 _SENDER = "oncekey_sender"
 
 
-def options_of(sender: object) -> dict[str, Any]:
-    """Returns the execution options that attribute a statement to `sender`."""
-    return {_SENDER: sender}
-
-
 def name_sender(query: ORMExecuteState) -> None:
-    query.update_execution_options(**options_of(query.session))
+    query.update_execution_options(**{_SENDER: query.session})
 
 
 class Senders:
@@ -27,6 +22,7 @@ class Senders:
 
     def __init__(self, own: object) -> None:
         self.own = own
+        self.own_options = {_SENDER: own}  # The execution options that attribute a statement to `own`.
         self._flushing: list[Session] = []  # Innermost last. A flush's statements have no `_SENDER`.
         if isinstance(own, Session):
             event.listen(own, "do_orm_execute", name_sender)

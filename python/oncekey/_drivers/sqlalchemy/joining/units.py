@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 
 from oncekey._drivers.sqlalchemy.callbacks import DeferringConnection
 from oncekey._drivers.sqlalchemy.joining.savepoints import Ledger
-from oncekey._drivers.sqlalchemy.joining.senders import Senders, options_of
+from oncekey._drivers.sqlalchemy.joining.senders import Senders
 from oncekey._drivers.sqlalchemy.joining.statements import Effect, Effects, may_write
 from oncekey._drivers.sqlalchemy.objects import has_pending_changes
 from oncekey._drivers.sqlalchemy.queues import Queues
@@ -25,7 +25,7 @@ class Units:
     def __init__(self, adapter: DeferringConnection) -> None:
         self.adapter = adapter
         self.senders = Senders(adapter.synchronous)
-        adapter.own_options = options_of(adapter.synchronous)
+        adapter.own_options = self.senders.own_options
         self.by_session: dict[Session, Unit] = {}
         self.queues: dict[Session, Queues] = {}  # Of the sessions whose `after_commit` listeners wait.
         self.objects = CommittedObjects()
