@@ -1,9 +1,4 @@
-"""Stands in for the commit of a joined session, for `commit_or_flush`.
-
-A joined session's `after_commit` listeners run after oncekey's commit, once for each `commit_or_flush`, and before that
-call's `then`. They run at once if oncekey has only a savepoint in the application's transaction, as with `join=True`.
-SQLAlchemy itself calls them when the application releases a savepoint, or commits a session that has not joined.
-"""
+"""Stands in for a joined session's commit, for `commit_or_flush`. `JoiningSession` says when its listeners run."""
 
 from collections.abc import Callable
 from functools import partial
@@ -47,6 +42,7 @@ class UnitCommitter:
         session, unit = self._session, self._unit
         if not session.is_active:
             session.connection()  # Raises SQLAlchemy's error about the failed flush.
+        # SQLAlchemy itself calls the `after_commit` listeners when it releases one of these savepoints.
         while (savepoint := session.get_nested_transaction()) is not None:
             savepoint.commit()
         unit.queues.before_listeners(session)

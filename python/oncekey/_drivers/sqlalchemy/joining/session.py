@@ -13,6 +13,8 @@ from oncekey._drivers.sqlalchemy.state import state_of
 class JoiningSession(Session):
     """A session that takes part in oncekey's transaction if one is open, for a service that opens its own session.
 
+    **Experimental,** because oncekey cannot detect every misuse. See `docs/python/joining-session.md`.
+
     ```python
     new_session = sessionmaker(engine, class_=JoiningSession)
     new_async_session = async_sessionmaker(async_engine, sync_session_class=JoiningSession, expire_on_commit=False)
@@ -26,7 +28,17 @@ class JoiningSession(Session):
     variables, and a session that you give to oncekey itself, through `get_db`, `once` or a step.
 
     A misuse, such as calling the session's `commit` or using two sessions at the same time, fails the operation with
-    `TransactionError`, and nothing commits. Rule Q16 in `docs/protocol.md` lists the cases.
+    `TransactionError`, and nothing commits.
+
+    **The `after_commit` listeners** run after oncekey's commit, once for each `commit_or_flush`, and before that call's
+    `then` callback. They run at once if your own code commits the transaction, as with `once(..., join=True)`. While
+    they wait, no listener hears of a `rollback()` that follows mere reads, and oncekey watches their *queues*: the
+    lists, sets, dictionaries and deques in `Session.info` and in the session's attributes.
+
+    - The operation fails if a listener for the start or the end of a transaction or a savepoint removes committed work
+      from a queue, or if an abandoned write adds to one.
+    - oncekey cannot see a flag, or a queue that is inside another object or outside the session. It also lets a flush
+      listener or your own code empty a queue. A row can then commit without its job, so move that work into `then`.
     """
 
     _oncekey_can_join = True  # `state_of` looks for this attribute.
