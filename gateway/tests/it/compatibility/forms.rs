@@ -9,7 +9,7 @@ use crate::gateway::harness::{Gateway, assert_problem};
 #[tokio::test]
 #[ignore = "runs third-party software"]
 async fn double_click_creates_one_account_and_signs_the_user_in() {
-    let recipe = example("gateway/forms", "Sign a user up", "toml");
+    let recipe = example("clients/checkout", "Sign a user up", "toml");
     // The last two rows are the mistakes that the guide warns about.
     let cases = [
         (recipe.clone(), "quick: 1 created, signed in; slow: 1 created, signed in"),
@@ -23,7 +23,7 @@ async fn double_click_creates_one_account_and_signs_the_user_in() {
     }
     let mut command = node().expect("Node.js is installed");
     command.current_dir(PROGRAMS).arg("double_click.cjs").arg(application.port().to_string());
-    command.arg(example("gateway/forms", "HTML forms", "html"));
+    command.arg(example("clients/checkout", "HTML forms", "html"));
     command.args(gateways.iter().map(|gateway| format!("http://{}", gateway.address)));
     let mut browser = Process::start(&mut command).expect("start Node.js");
     assert!(browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit").success());
@@ -35,7 +35,7 @@ async fn double_click_creates_one_account_and_signs_the_user_in() {
 async fn form_that_is_changed_after_going_back_gets_a_page() {
     let application = free_address().unwrap();
     let gateway =
-        Gateway::start(&format!("http://{application}"), &example("gateway/forms", "Sign a user up", "toml")).await;
+        Gateway::start(&format!("http://{application}"), &example("clients/checkout", "Sign a user up", "toml")).await;
     // The application is not listening yet, so this problem comes from the gateway's server instead of the layer.
     let unreachable = gateway.send(&TestRequest::get("/").header("sec-fetch-mode", "navigate")).await;
     assert_problem(&unreachable, 502, "upstream-unreachable");
@@ -43,7 +43,7 @@ async fn form_that_is_changed_after_going_back_gets_a_page() {
 
     let mut command = node().expect("Node.js is installed");
     command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/back_button.cjs"));
-    command.arg(application.port().to_string()).arg(example("gateway/forms", "HTML forms", "html"));
+    command.arg(application.port().to_string()).arg(example("clients/checkout", "HTML forms", "html"));
     command.arg(format!("http://{}", gateway.address)).arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
     let mut browser = Process::start(&mut command).expect("start Node.js");
     let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
