@@ -280,39 +280,10 @@ def test_role_needs_only_the_functions(database: Database) -> None:
 
 def test_guide_lists_and_resolves(database: Database, engine: Engine, capsys: pytest.CaptureFixture[str]) -> None:
     operation_id = str(lose(database, "k"))
-    listing, resolutions, _ = samples(GUIDE, "In Python")
+    listing, resolutions = samples(GUIDE, "In Python")
     exec(listing + resolutions.replace("ID FROM THE LOG", operation_id), {"engine": engine})
     assert capsys.readouterr().out.startswith(f"{operation_id} alice POST /path ")
     assert replay(database, "k") == (201, {"content-type": "application/json"}, b'{"id": 7}')
-
-
-ORDERS = """CREATE TABLE orders (
-    operation_id uuid, created_at timestamptz DEFAULT clock_timestamp(), is_finished boolean DEFAULT true, id serial
-)"""
-
-
-def test_periodic_task_completes_only_payments_whose_order_is_finished(database: Database, engine: Engine) -> None:
-    database.execute(ORDERS)
-    lose(database, "no-order")
-    for key, route in [("paid", "/payments"), ("refund", "/refunds")]:
-        database.execute("INSERT INTO orders (operation_id) VALUES (%s)", lose(database, key, route))
-    database.execute("INSERT INTO orders (operation_id, is_finished) VALUES (%s, false)", lose(database, "unpaid"))
-    names: dict[str, Any] = {}
-    exec(samples(GUIDE, "In Python")[2], names)
-    for _ in range(2):
-        names["complete_paid_orders"](engine)
-    assert replay(database, "paid") == (201, {"content-type": "application/json"}, b'{"id": 1}')
-    assert [operation.route for operation in oncekey.list_unknown(engine)] == ["/payments", "/refunds", "/payments"]
-
-
-@pytest.mark.parametrize("ages", [["3 days"], ["3 days", "0 days"]])
-def test_periodic_task_leaves_a_reused_key_to_an_operator(database: Database, engine: Engine, ages: list[str]) -> None:
-    database.execute(ORDERS)
-    database.execute("INSERT INTO orders SELECT %s, now() - unnest(%s::interval[])", lose(database, "reused"), ages)
-    names: dict[str, Any] = {}
-    exec(samples(GUIDE, "In Python")[2], names)
-    names["complete_paid_orders"](engine)
-    assert len(oncekey.list_unknown(engine)) == 1
 
 
 def test_resolve_needs_the_schema_of_this_release(database: Database, engine: Engine) -> None:

@@ -60,7 +60,7 @@ async fn show_explains_an_attempt_that_rolled_back() {
 #[tokio::test]
 async fn guides_query_finds_the_transaction_of_one_operation() {
     let (store, sql) = migrated().await;
-    let query = guide_block("operations/customers.md", "\"My order is stuck\"", "sql");
+    let query = guide_block("operations/admin.md", "\"My order is stuck\"", "sql");
     let mut open = Vec::new();
     // Half of the locks have a negative key, so try several.
     for key in ["a", "b", "c", "d", "e", "f"] {
