@@ -1,4 +1,4 @@
-# One gateway in each pod of your API. Requires Kubernetes 1.29 or later. See docs/gateway/kubernetes.md.
+# One gateway in each pod of your API. Requires Kubernetes 1.29 or later. See docs/gateway/deployment.md#kubernetes.
 #
 # Replace both images and the API's command, and create the Secret first:
 #

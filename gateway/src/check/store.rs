@@ -2,7 +2,7 @@
 //!
 //! The checks first test the backend and the optional `redis_lock` server. They then open
 //! the store without migrating it, and compare the protection that it offers against a second execution
-//! with each route's `min_guarantee` setting (see `docs/gateway/guarantee-levels.md`).
+//! with each route's `min_guarantee` setting (see `docs/gateway/choose-a-store.md#the-levels`).
 
 use std::io;
 use std::path::Path;

@@ -10,7 +10,7 @@ import { follow, navigate } from "/dashboard/url.js";
 
 const STATE_COLORS = { completed: "ok", unknown: "error", failed: "warning", processing: "info" };
 
-/** Explains the causes of an unknown outcome, as docs/operations/unknown-outcomes.md does. */
+/** Explains the causes of an unknown outcome, as docs/reference/cli.md does. */
 const CAUSES = [
   ["connection lost", "The connection broke after the request was sent, or the response was truncated."],
   ["timeout", "Execution took longer than upstream_timeout."],

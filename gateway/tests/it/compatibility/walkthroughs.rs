@@ -95,7 +95,7 @@ async fn unknown_outcomes_are_resolved() {
 async fn request_file_verifies_a_gateway() {
     let (_upstream, gateway) = setup("").await;
     let file = gateway.file.with_file_name("order.http");
-    std::fs::write(&file, example("operations/verify", "Verify an API", "http")).unwrap();
+    std::fs::write(&file, example("reference/cli", "verify", "http")).unwrap();
     let url = format!("http://{}", gateway.address);
     let verify = move || run(&["verify", &url, "--json", "--request", file.to_str().unwrap()]);
     assert_eq!(stdout_json(&tokio::task::spawn_blocking(verify).await.unwrap())["checks"][0]["status"], "pass");

@@ -25,7 +25,7 @@ class Refusal(Enum):
         "real commit, and a later error will undo the write. Move a task, an email or a webhook into `then`, use locks "
         "that end with the transaction, and move payments to a job. Use a plain session for a write that must survive "
         "an error, such as a count of wrong PINs. See oncekey's documentation, "
-        "docs/python/sqlalchemy-checklist.md#a-service-with-its-own-session"
+        "docs/python/joining-session.md"
     )
     UNCOMMITTED = (
         "a `JoiningSession` has changes that were neither committed nor rolled back, so nothing was committed. Call "
