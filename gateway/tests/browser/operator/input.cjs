@@ -27,7 +27,7 @@ async function pastedText(page) {
     if (pasted !== found) await suggestion(page).click();
     await rows(page).waitFor();
     assert.equal(await field(page, name).inputValue(), found);
-    assert.equal(await rows(page).locator("td").nth(name === "scope" ? 3 : 4).innerText(), found);
+    assert.equal(await rows(page).locator("td").nth(name === "scope" ? 3 : 4).locator("bdi").first().innerText(), found);
   }
   await rows(page).getByRole("button").click();
   await page.locator("#record .details").waitFor();
