@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use oncekey_testkit::{Client, Process, TestRequest, free_address, python};
+use oncekey_testkit::{Client, Process, TestRequest, free_address, tool_directory};
 
 use crate::database::{Database, Store};
 use crate::server::Server;
@@ -54,6 +54,11 @@ pub(crate) const SHOP_WITH_NEW_CONNECTIONS: Application = Application {
 pub(crate) const SHOP_WITH_PRELOADING: Application =
     Application { name: "New, preloaded", ..SHOP_WITH_NEW_CONNECTIONS };
 
+/// Returns the Python of the environment that `cargo xtask bench` installs.
+pub(crate) fn interpreter() -> Result<PathBuf> {
+    Ok(tool_directory("python-bench")?.join("bin/python"))
+}
+
 /// Returns a directory with the package's sources and an extension module built with this program's profile.
 ///
 /// The module in `python/oncekey` belongs to the tests, and is a debug build.
@@ -81,7 +86,7 @@ pub(crate) async fn worker_id(target: &Target) -> Result<i32> {
 impl Application {
     /// Starts the application with its own databases.
     pub(crate) async fn start(self, keys: &str, package: &Path) -> Result<Target> {
-        self.start_with(Command::new(python()?), Database::start(Store::Postgres)?, keys, package, POOL_SIZE).await
+        self.start_with(Command::new(interpreter()?), Database::start(Store::Postgres)?, keys, package, POOL_SIZE).await
     }
 
     /// `python` runs the interpreter. Checks that the application replays a retry if it has keys.

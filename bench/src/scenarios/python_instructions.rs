@@ -101,7 +101,7 @@ async fn count_python(application: Application, keys: &str, package: &Path, run:
     let mut command = Command::new("valgrind");
     // Otherwise gunicorn's worker takes no commands.
     command.args(callgrind::options(&file)).args(["--instr-atstart=no", "--trace-children=yes"]);
-    command.arg(oncekey_testkit::python()?).env("COUNTS_INSTRUCTIONS", "1");
+    command.arg(python::interpreter()?).env("COUNTS_INSTRUCTIONS", "1");
     let target = application.start_with(command, Database::start(Store::Postgres)?, keys, package, POOL_SIZE).await?;
     let pid = python::worker_id(&target).await?;
 
@@ -120,7 +120,7 @@ async fn count_python(application: Application, keys: &str, package: &Path, run:
 async fn count_postgres(application: Application, keys: &str, package: &Path, run: Run) -> Result<[f64; 2]> {
     let (database, profiles) = callgrind::start_postgres(run.settings)?;
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
-    let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
+    let target = application.start_with(Command::new(python::interpreter()?), database, keys, package, 1).await?;
     Load::execute(Keys::fresh(), run.warm_up + run.counted).send(target.server.address, 1).await?;
     let mut counts = [0.0; 2];
     for profile in callgrind::stop_postgres(&target.database, &profiles)? {
