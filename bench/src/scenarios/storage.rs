@@ -1,5 +1,5 @@
-//! Measures the size of a record in each store, and PostgreSQL's WAL. In a table of a million records, most requests
-//! write a whole index page to the WAL.
+//! Measures the size of a record in each store, and PostgreSQL's WAL. In a large table, most requests write a whole
+//! index page to the WAL.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -16,35 +16,34 @@ use crate::target::Target;
 
 const CLIENTS: usize = 32;
 
-/// A cycle replaces a tenth of the table, which is the share of dead rows at which oncekey's table is vacuumed.
+/// A cycle adds a tenth of the full table, and ends with a vacuum, which oncekey's table gets about that often.
+const CYCLES_TO_FILL: u64 = 10;
 const CHECKPOINTS_PER_CYCLE: u64 = 10;
 
-/// A table of records, and the changes that make a copy of a row the record of another key.
-type Table = (&'static str, &'static str);
+/// The cycles after the table is full. The first ones let new records begin to reuse the space of deleted ones.
+const SETTLING_CYCLES: u64 = 2;
+const MEASURED_CYCLES: u64 = 2;
 
-const HANDWRITTEN_TABLE: Table = ("handwritten_keys", "key = gen_random_uuid()");
-const ONCEKEY_TABLE: Table = (
-    "oncekey.idempotency_keys",
-    "id = gen_random_uuid(), idempotency_key = gen_random_uuid(), claim_no = nextval('oncekey.idempotency_claims')",
-);
+const HANDWRITTEN_TABLE: &str = "handwritten_keys";
+const ONCEKEY_TABLE: &str = "oncekey.idempotency_keys";
 
 pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
-    let (records, requests) = if quick { (2000, 20) } else { (1_000_000, 10_000) };
+    let requests = if quick { 20 } else { 1000 };
     let cycle = CHECKPOINTS_PER_CYCLE * requests;
+    let records = CYCLES_TO_FILL * cycle;
+    let [total, interval, cycle, settling, measured] =
+        [records, requests, cycle, SETTLING_CYCLES * cycle, MEASURED_CYCLES * cycle].map(|count| integer(count as f64));
     let mut text = format!(
-        "PostgreSQL's table starts with {} copies of real records. After each {} requests, as many old records are \
-         deleted and a checkpoint runs. After each {cycle}, the table is vacuumed. The WAL is that of the second such \
-         cycle, and includes the deletions, the vacuum and the row that each handler inserts. SQLite and Redis \
-         receive {cycle} requests.\n\n\
+        "Each store receives {total} requests. PostgreSQL has a checkpoint after every {interval} requests, and a \
+         vacuum after every {cycle}. It then receives {settling} more requests and {measured} measured ones, while \
+         as many old records are deleted. The WAL includes the deletions, the vacuums and the row that each handler \
+         inserts.\n\n\
          | Protection | Bytes per record | WAL bytes per request |\n|---|---:|---:|\n",
-        integer(records as f64),
-        integer(requests as f64),
-        cycle = integer(cycle as f64),
     );
     let package = python::build_package()?;
     for protection in HANDWRITTEN_AND_ONCEKEY {
         let table = if protection.compared_with.is_some() { ONCEKEY_TABLE } else { HANDWRITTEN_TABLE };
-        let [size, log] = measure(&ASYNCPG.start(protection.keys, &package).await?, table, records, requests).await?;
+        let [size, log] = measure(&ASYNCPG.start(protection.keys, &package).await?, table, requests).await?;
         writeln!(text, "| {} | {size} | {log} |", protection.name)?;
     }
     let upstream = Server::upstream().await?;
@@ -52,10 +51,10 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
         let database = Database::start(store)?;
         Ok(Target::new(Server::gateway(gateway, upstream.address, &database.url()).await?, database))
     };
-    let [size, log] = measure(&start_gateway(Store::Postgres).await?, ONCEKEY_TABLE, records, requests).await?;
+    let [size, log] = measure(&start_gateway(Store::Postgres).await?, ONCEKEY_TABLE, requests).await?;
     writeln!(text, "| Gateway, PostgreSQL | {size} | {log} |")?;
     for store in [Store::Sqlite, Store::Redis] {
-        let size = measure_growth(&start_gateway(store).await?, cycle).await?;
+        let size = measure_growth(&start_gateway(store).await?, records).await?;
         writeln!(text, "| Gateway, {store} | {} | |", integer(size))?;
     }
     Ok(Report::new("storage", text))
@@ -71,37 +70,35 @@ async fn measure_growth(target: &Target, requests: u64) -> Result<f64> {
     Ok((target.database.size()? - before) / requests as f64)
 }
 
-/// Returns the bytes of a record and the WAL of a request, once the table has reached its steady state.
-async fn measure(target: &Target, (table, changes): Table, records: u64, requests: u64) -> Result<[String; 2]> {
-    const SAMPLES: u64 = 100;
+/// Returns the bytes of a record and the WAL of a request, once new records replace the oldest ones.
+async fn measure(target: &Target, table: &str, requests: u64) -> Result<[String; 2]> {
     let server = target.database.postgres()?;
-    Load::execute(Keys::fresh(), 2 * SAMPLES).send(target.server.address, CLIENTS).await?;
     // Turn autovacuum off, or the speed of the machine would decide how many vacuums a cycle has.
-    let fill = format!(
-        "ALTER TABLE {table} SET (autovacuum_enabled = off); \
-         CREATE TEMPORARY TABLE copies AS SELECT samples.* FROM generate_series(1, {records} / {SAMPLES}), \
-             (SELECT * FROM {table} WHERE expires_at IS NOT NULL LIMIT {SAMPLES}) AS samples; \
-         UPDATE copies SET {changes}, expires_at = clock_timestamp() + '47 hours'; INSERT INTO {table} TABLE copies"
-    );
-    for statement in [&fill, &format!("VACUUM ANALYZE {table}")] {
-        server.execute(POSTGRES_DATABASE, statement).await?;
+    server.execute(POSTGRES_DATABASE, &format!("ALTER TABLE {table} SET (autovacuum_enabled = off)")).await?;
+    // Fill the table with requests. A bulk copy would leave a gap in every page, and each record that went into such a
+    // gap would write a whole page to the WAL, both when it is inserted and when it is deleted.
+    for _ in 0..CYCLES_TO_FILL {
+        run_cycle(target, table, requests, 0).await?;
     }
-    // Do not count the first cycle. The copy leaves a gap in every page, which traffic fills only once, and each
-    // record that goes into such a gap writes a whole page to the WAL.
-    run_cycle(target, table, requests).await?;
-    let log = run_cycle(target, table, requests).await?;
+    for _ in 0..SETTLING_CYCLES {
+        run_cycle(target, table, requests, requests).await?;
+    }
+    let mut log = 0.0;
+    for _ in 0..MEASURED_CYCLES {
+        log += run_cycle(target, table, requests, requests).await? / MEASURED_CYCLES as f64;
+    }
     let size = format!("SELECT pg_total_relation_size('{table}') / count(*) FROM {table}");
     Ok([server.number(POSTGRES_DATABASE, &size).await? as f64, log].map(integer))
 }
 
-/// Replaces the oldest records with new ones, `requests` at a time, and then vacuums the table. Returns the WAL bytes
-/// per request.
-async fn run_cycle(target: &Target, table: &str, requests: u64) -> Result<f64> {
+/// Sends `requests` and deletes the `deletions` oldest records after each checkpoint, and finally vacuums the table.
+/// Returns the WAL bytes per request.
+async fn run_cycle(target: &Target, table: &str, requests: u64, deletions: u64) -> Result<f64> {
     let server = target.database.postgres()?;
     let log_position = || server.number(POSTGRES_DATABASE, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8");
     let sweep = format!(
         "DELETE FROM {table} WHERE ctid = ANY (ARRAY(\
-             SELECT ctid FROM {table} WHERE expires_at IS NOT NULL ORDER BY expires_at LIMIT {requests}))"
+             SELECT ctid FROM {table} WHERE expires_at IS NOT NULL ORDER BY expires_at LIMIT {deletions}))"
     );
     let before = log_position().await?;
     for _ in 0..CHECKPOINTS_PER_CYCLE {
