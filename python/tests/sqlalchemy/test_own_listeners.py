@@ -1,7 +1,10 @@
 """The commit listeners of oncekey's own session see what they would see without oncekey (protocol rule Q16)."""
 
+import asyncio
+import gc
 import subprocess
 import sys
+from collections import deque
 from contextlib import suppress
 
 import pytest
@@ -311,3 +314,96 @@ def test_failed_commit_leaves_no_value_for_a_later_one(sync_shop: Shop) -> None:
             oncekey.once(db, work, scope="a", key="b")
         place(db)
         assert (seen, wallet.balance) == ([None], 1000)
+
+
+@in_each_caller
+@pytest.mark.parametrize("queue", [list, set, deque, dict.fromkeys], ids=["list", "set", "deque", "dict"])
+def test_after_commit_finds_the_objects_with_unsent_events(shop: Shop, caller: str, queue: type) -> None:
+    def send_events(db: Session) -> None:
+        sent.extend((each.id, *vars(each).pop("events", ())) for each in db.identity_map.values())
+
+    def place_with_event(db: Session, order_id: int) -> None:
+        db.add(order := Order(id=order_id))
+        order.events = queue(["placed"])
+        commit_or_flush(db)
+
+    def work(db: Session) -> None:
+        event.listen(db, "after_commit", send_events)
+        for order_id in (1, 2):
+            place_with_event(db, order_id)
+        place(db, 3)
+        gc.collect()
+
+    sent: list[object] = []
+    shop.run_in(caller, work)
+    assert sorted(sent) == [(1, "placed"), (2, "placed")]
+
+
+def test_object_with_events_is_not_kept_with_its_old_values(shop: Shop) -> None:
+    def debit(db: Session) -> None:
+        wallet = db.get_one(Wallet, 1)
+        wallet.balance, wallet.events = wallet.balance - 10, ["debited"]
+        commit_or_flush(db)
+
+    def handler(db: Session) -> None:
+        db.expire_on_commit = expires
+        event.listen(db, "after_commit", lambda _: None)
+        debit(db)
+        gc.collect()
+        db.execute(text("UPDATE wallets SET balance = balance - 100"))
+        debit(db)
+
+    shop.serve(handler)
+    for expires in (True, False):
+        shop.post({"Idempotency-Key": str(expires)}).raise_for_status()
+    assert shop.balance() == 760
+
+
+# Sweeps
+
+
+@pytest.fixture
+def expired_record(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> str:
+    """Makes a sweep due, and returns the row that it must delete."""
+    monkeypatch.setattr("oncekey._once.api._next_sweep", {})
+    shop.database.execute(
+        "SELECT oncekey.complete_text(claim, 200, '{}', '1') FROM oncekey.claim('a', 'old', sha256(''))"
+    )
+    shop.database.execute("UPDATE oncekey.idempotency_keys SET expires_at = now()")
+    return "oncekey.idempotency_keys WHERE idempotency_key = 'old'"
+
+
+@in_each_caller
+@pytest.mark.parametrize("name", ["before_commit", "after_commit"])
+def test_listener_does_not_hear_of_a_sweep(shop: Shop, expired_record: str, caller: str, name: str) -> None:
+    jobs: list[Session] = []
+    shop.run_in(caller, lambda db: event.listen(db, name, jobs.append))
+    assert len(jobs) == 1
+    if caller == "once":
+        assert shop.database.count(expired_record) == 0
+
+
+def test_listener_of_a_sessionmaker_does_not_hear_of_a_sweep(shop: Shop, expired_record: str) -> None:
+    class RoutingSession(Session):
+        def get_bind(self, *_: object, **__: object) -> object:
+            return getattr(shop.engine, "sync_engine", shop.engine)
+
+    jobs: list[Session] = []
+    event.listen(RoutingSession, "after_commit", jobs.append)
+    if shop.is_async:
+        shop.sessions.configure(bind=None, sync_session_class=RoutingSession)
+        asyncio.run(oncekey.aonce(shop.sessions, lambda _: asyncio.sleep(0), scope="a", key="b"))
+    else:
+        oncekey.once(sessionmaker(class_=RoutingSession), lambda _: None, scope="a", key="b")
+    assert (len(jobs), shop.database.count(expired_record)) == (1, 0)
+
+
+@pytest.mark.parametrize("shop", ["sync"], indirect=True)
+def test_sweep_stays_in_the_transaction_of_a_tests_connection(shop: Shop, expired_record: str) -> None:
+    jobs: list[Session] = []
+    with shop.engine.connect() as connection:
+        connection.begin()
+        with Session(connection, join_transaction_mode="create_savepoint") as db:
+            oncekey.once(db, lambda _: event.listen(db, "after_commit", jobs.append), scope="a", key="b")
+        assert (len(jobs), connection.scalar(text(f"SELECT count(*) FROM {expired_record}"))) == (1, 0)
+    assert shop.database.count(expired_record) == 1

@@ -2,7 +2,7 @@
 
 A snapshot keeps an object alive only if another object refers to it, and a copy could not replace it. Each object would
 otherwise stay in its session's identity map, which every commit goes through, and a loop of commits would take
-quadratic time.
+quadratic time. The exception is an object with a queue of its own, for which a listener may search that identity map.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -17,6 +17,7 @@ from sqlalchemy.orm import InstanceState, Session, SessionTransaction, make_tran
 from sqlalchemy.orm.attributes import instance_state, set_committed_value
 
 from oncekey._drivers.sqlalchemy.objects import loaded_columns, loaded_relationships
+from oncekey._drivers.sqlalchemy.queues import queue_length
 
 
 class _Row:
@@ -115,6 +116,12 @@ def _can_be_copied(instance: object) -> bool:
     return state.persistent and is_mapped and not any(isinstance(value, MutableBase) for value in values.values())
 
 
+def _has_own_queue(instance: object) -> bool:
+    """Returns whether an attribute that is not mapped holds items, as an aggregate's list of unsent events does."""
+    mapped = instance_state(instance).manager
+    return any(queue_length(value) for name, value in vars(instance).items() if name not in mapped)
+
+
 def _map_related(function: Callable[[Any], object], relationships: dict[str, object]) -> dict[str, object]:
     """Returns `relationships` with the result of `function` in place of each related object."""
     mapped = dict(relationships)
@@ -182,11 +189,16 @@ class ExpiredValues:
         self._next_to_lend = 0
         self._lent: dict[InstanceState[Any], set[str]] = {}
         self._wholly_expired: set[InstanceState[Any]] = set()
+        self._with_queues: list[object] = []
 
     def note_commit(self, session: Session) -> None:
-        """Keeps the values that `session` is about to expire."""
+        """Keeps the values that `session` is about to expire, and the objects that have queued work."""
         self._first.setdefault(session.get_nested_transaction(), len(self._snapshots.taken))
-        self._snapshots.take(session.identity_map.values())
+        instances = session.identity_map.values()
+        self._snapshots.take(instances)
+        # The identity map refers to its objects weakly, so it would lose these when the handler returns. Keep them only
+        # because they expire now. With its old values, such an object could overwrite a later write.
+        self._with_queues = list(filter(_has_own_queue, instances))
 
     def note_flush(self, session: Session) -> None:
         self._snapshots.note_flush(session)
