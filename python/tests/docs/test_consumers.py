@@ -16,6 +16,7 @@ import oncekey
 from oncekey.sqlalchemy import commit_or_flush
 from tests.support.consumers import GUIDE, Worker, start_worker
 from tests.support.docs import DOCS, samples
+from tests.support.faults import holding
 from tests.support.harness import Database
 from tests.support.sessions import Base
 
@@ -167,6 +168,23 @@ def test_outage_loses_the_invoice_with_other_errors_than_the_guides(
     with start_worker(database, tmp_path, **mistake) as worker, outage(database, kind):
         worker.wait_for_log(f"[{worker.bill(7)}] raised unexpected")
     assert worker.invoices() == []
+
+
+@pytest.mark.parametrize(
+    ("without", "ending", "orders"), [(None, "retry", [7, 8]), ("PoolTimeoutError", "raised unexpected", [7])]
+)
+def test_task_outlasts_an_exhausted_pool_only_with_the_guides_errors(
+    database: Database, tmp_path: Path, without: str | None, ending: str, orders: list[int]
+) -> None:
+    small_pool = "engine = create_engine(engine.url, pool_size=1, max_overflow=0, pool_timeout=0.1)"
+    threads = ("--pool=threads", "--concurrency=2")
+    with start_worker(database, tmp_path, without=without, extra_code=small_pool, pool=threads) as worker:
+        with holding(database, "LOCK TABLE invoices IN SHARE MODE") as wait_for_statement:
+            tasks = {7: worker.bill(7)}
+            wait_for_statement()
+            tasks[8] = worker.bill(8)
+            worker.wait_for_log(f"[{tasks[8]}] {ending}")
+        assert [(worker.result(tasks[order_id]), order_id) for order_id in orders] == worker.invoices()
 
 
 @pytest.mark.parametrize(("follows_guide", "expected"), [(True, [1, 1, 1]), (False, [1, 0, 0])])

@@ -4,6 +4,7 @@ With `ONCEKEYTEST_TIER=full`, every recipe meets every fault, and the outbox kee
 and the Rust application, which `cargo xtask test --only jobs` provides.
 """
 
+import signal
 from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any
@@ -41,6 +42,7 @@ def recipes(*default: Recipe, full: list[Recipe]) -> Any:
 @recipes(*OUTBOXES, procrastinate("django"), procrastinate("psycopg_async"), full=[PGQUEUER])
 def test_examples_own_route_sends_one_receipt_for_a_request_and_its_retry(recipe: Recipe) -> None:
     with Service(recipe) as service, service.broker(), service.workers():
+        service.migrate()  # Each deployment runs it again.
         headers = {"Idempotency-Key": "order-7", "X-Account-Id": "acc-1"}
         responses = [service.server.client.post("/example/orders", headers=headers) for _ in range(2)]
         assert [(response.status_code, response.json()) for response in responses] == [(201, {"id": 1})] * 2
@@ -200,8 +202,40 @@ def test_job_of_a_killed_worker_runs_again(recipe: Recipe) -> None:
         assert service.emails() == [order_id]
 
 
-if IS_FULL:  # `examples/test_long_operations.py` has the same control for procrastinate.
+COUNT_INTERRUPTS = """
+    import psycopg, signal as signals
+    handle_interrupt = signals.getsignal(signals.SIGINT)
 
+    def count_interrupt(*arguments):
+        with psycopg.connect(DATABASE_URL) as connection:
+            connection.execute("SELECT nextval('failures')")
+        handle_interrupt(*arguments)
+
+    signals.signal(signals.SIGINT, count_interrupt)
+"""
+
+if IS_FULL:
+
+    def test_second_ctrl_c_deletes_no_job_of_pgqueuer() -> None:
+        # Count each interrupt that the worker receives, and send the next only then. Two signals could otherwise merge.
+        recipe = PGQUEUER.changed("    await queue.run(", f"{COUNT_INTERRUPTS}\n    await queue.run(")
+        with Service(recipe) as service:
+            for _ in range(40):
+                service.order()
+            with ExitStack() as stack:
+                with service.database.gate() as wait_for_email:
+                    (worker,) = stack.enter_context(service.workers())
+                    wait_for_email()
+                    for count in (1, 2):
+                        worker.send_signal(signal.SIGINT)
+                        wait_until("the interrupt", lambda count=count: service.failures() == count)
+                worker.wait(JOB_TIMEOUT)
+            service.pass_time()
+            with service.workers():
+                service.wait_for_jobs()
+            assert sorted(set(service.emails())) == service.orders()
+
+    # `examples/test_long_operations.py` has the same control for procrastinate.
     def test_control_without_recovery_leaves_the_job_of_a_killed_rust_worker() -> None:
         with Service(replace(GRAPHILE, mistake="no recovery")) as service:
             service.order()

@@ -74,13 +74,14 @@ def start_worker(
     without: str | None = None,
     extra_code: str = "",
     errors: str = "sqlalchemy.exc",
+    pool: tuple[str, ...] = ("--pool=prefork", "--concurrency=1"),
 ) -> Iterator[Worker]:
     """Starts the guide's `tasks.py`, with `extra_code` at its end.
 
     `without` names an option or an error that is left out. `errors` is the module from which the errors are imported.
     """
     (sample,) = samples(GUIDE, "In Python")
-    sample = sample.replace("sqlalchemy.exc", errors).replace("pool_recycle=60", "pool_recycle=2")
+    sample = sample.replace("sqlalchemy.exc", errors, 1).replace("pool_recycle=60", "pool_recycle=2")
     lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}")]
     (directory / "tasks.py").write_text("\n".join([*lines, extra_code]))
     (directory / "settings.py").write_text(CELERY_SETTINGS)
@@ -89,7 +90,7 @@ def start_worker(
     broker = Database.create(install=False).url("sqla+postgresql+psycopg")
     environment = {"BROKER_URL": broker, "DATABASE_URL": database.url("postgresql+psycopg")}
     environment |= {"CELERY_CONFIG_MODULE": "settings", "PYTHONPATH": str(PACKAGE)}
-    command = ["celery", "--app", "tasks", "worker", "--pool=prefork", "--concurrency=1", "--loglevel=INFO"]
+    command = ["celery", "--app", "tasks", "worker", *pool, "--loglevel=INFO"]
     log = directory / "worker.log"
     with log.open("wb") as output, Celery(broker=broker, set_as_current=False) as client:
         process = subprocess.Popen(

@@ -132,13 +132,15 @@ class Recipe:
 
 
 @contextmanager
-def running(command: list[str], environment: dict[str, str], stderr: IO[bytes] | None = None) -> Iterator[None]:
+def running(
+    command: list[str], environment: dict[str, str], stderr: IO[bytes] | None = None
+) -> Iterator[subprocess.Popen[bytes]]:
     """Starts a program, and kills it and its children with SIGKILL when the block ends."""
     with subprocess.Popen(
         command, cwd=APPS, env=os.environ | environment, stderr=stderr, start_new_session=True
     ) as process:
         try:
-            yield
+            yield process
         finally:
             with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter if only zombies are left.
                 os.killpg(process.pid, signal.SIGKILL)
@@ -170,14 +172,17 @@ class Service:
             self.database.execute("CREATE TABLE orders (id bigserial PRIMARY KEY)")
         else:
             self.recipe.copy_example(self._example)
-            migrate = ["manage", "migrate"] if self.recipe.driver == "django" else ["migrate"]
-            subprocess.run([*PYTHON, *migrate], env=os.environ | self._environment, cwd=self._example, check=True)
+            self.migrate()
         self._start_server()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._server_stack.close()
         self._directory.cleanup()
+
+    def migrate(self) -> None:
+        command = ["manage", "migrate"] if self.recipe.driver == "django" else ["migrate"]
+        subprocess.run([*PYTHON, *command], env=os.environ | self._environment, cwd=self._example, check=True)
 
     def _start_server(self) -> None:
         commands = {"django": gunicorn("jobs_django:application"), "sqlx": [GRAPHILE_APP, "serve", "{fd}"]}
@@ -204,11 +209,10 @@ class Service:
         return [message["headers"]["task"].rpartition(".")[2] for message in messages]
 
     @contextmanager
-    def workers(self, concurrency: int = 1) -> Iterator[None]:
+    def workers(self, concurrency: int = 1) -> Iterator[list[subprocess.Popen[bytes]]]:
         with ExitStack() as stack:
-            for command in self._worker_commands(concurrency):
-                stack.enter_context(running(command, self._environment))
-            yield
+            commands = self._worker_commands(concurrency)
+            yield [stack.enter_context(running(command, self._environment)) for command in commands]
 
     def _worker_commands(self, concurrency: int) -> list[list[str]]:
         match self.recipe.queue:
