@@ -277,8 +277,17 @@ async function resumableOperation(context) {
   const page = await signIn(context, "ada");
   await row(page, "/orders/9/pay").getByRole("link", { name: "It had no effect" }).click();
   await confirm(page, "no order");
-  assert.match(await page.locator(".messagelist, #errors").innerText(), /Nothing was changed.*is resumable.*4xx/);
+  assert.match(await page.locator(".messagelist, #errors").innerText(), /Nothing was changed, because the operation is resumable.*4xx/);
   await screenshot(page, "resumable");
+
+  await page.getByRole("link", { name: "Resolve it as completed" }).click();
+  assert.match(await page.locator("#consequence").innerText(), /make sure that it has ended/);
+  await page.getByLabel("Status").fill("409");
+  await page.getByLabel("Body").fill("{}");
+  await page.getByLabel("The request is no longer running").check();
+  await screenshot(page, "resumable-completed");
+  await confirm(page, "no order");
+  await page.getByText("Retries get your response").waitFor();
 }
 
 const scenarios = {

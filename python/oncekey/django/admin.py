@@ -37,6 +37,9 @@ _RESOLVED = {
 }
 _REPEATED = "Operation {id} was resolved as {outcome} when you first sent this form. You sent it more than once."
 
+# The start of the error with which `oncekey.resolve` rejects the outcome `failed`. The reason follows.
+_MUST_BE_COMPLETED = 'the argument "outcome" must be completed, since '
+
 if TYPE_CHECKING:
     _ModelAdmin = admin.ModelAdmin["UnknownOperation"]
 else:
@@ -70,6 +73,10 @@ class _Receipt(TypedDict):
 
 
 class _FailedForm(forms.Form):
+    must_be_completed = (
+        False  # Whether the database has rejected the outcome, so that the page links to the other form.
+    )
+
     reason = forms.CharField(
         max_length=1000,
         help_text="What you have checked. It goes into the audit log, with your name.",
@@ -88,7 +95,7 @@ class _CompletedForm(_FailedForm):
     )
     body = forms.CharField(required=False, strip=False, widget=forms.Textarea({"class": "vLargeTextField", "rows": 6}))
     is_confirmed = forms.BooleanField(
-        label="The request took effect or was refunded, and this is the response for its caller."
+        label="The request is no longer running, and this is the response for its caller."
     )
 
     field_order = ("status", "headers", "body", "reason", "is_confirmed")
@@ -280,7 +287,10 @@ def _submit(form: _FailedForm, seen: tuple[str, str, str | None], outcome: str, 
     try:
         is_first = _resolve(*seen, outcome, operator, **arguments)
     except ValueError as error:
-        form.add_error(None, f"Nothing was changed, because {error}.")
+        # Leave out the name of the SQL function's argument, which the operator has never seen.
+        reason = str(error).removeprefix(_MUST_BE_COMPLETED)
+        form.must_be_completed = reason != str(error)
+        form.add_error(None, f"Nothing was changed, because {reason}.")
         return None
     # A form can be sent again much later. Repeating its success would hide what a retry has done since.
     if not is_first and not _is_still_resolved(seen[0], seen[1], outcome):

@@ -407,7 +407,9 @@ class Page(TestCase):
 
     def test_resumable_operation_cannot_become_failed(self) -> None:
         sql("UPDATE oncekey.idempotency_keys SET first_token = gen_random_uuid()")
-        self.assertContains(self.client.post(f"{self.url}failed/", FAILED), "the operation is resumable")
+        page = self.client.post(f"{self.url}failed/?q=7", FAILED)
+        self.assertContains(page, "Nothing was changed, because the operation is resumable")
+        self.assertContains(page, 'href="../completed/?q=7"')
         assert audit_log() == []
         self.client.post(f"{self.url}completed/", {**COMPLETED, "status": "409"})
         assert audit_log() == [("ada", "completed")]
