@@ -7,11 +7,14 @@ use std::collections::BTreeSet;
 
 use oncekey_core::sql::SCOPE_SOURCE;
 use oncekey_core::{Identity, Key, Namespace, OperationId, Scope};
-use oncekey_store::Filter;
 use oncekey_store::redirect::MAX_REDIRECTS;
+use oncekey_store::{Filter, source_name};
 
 /// The sources that have the same name in every configuration.
 const FIXED_SOURCES: [&str; 6] = [SCOPE_SOURCE, "authorization", "client-cert", "path", "static", "stripe-account"];
+
+/// The sources whose scope names a route, and is no caller's ID.
+const SOURCES_WITHOUT_CALLERS: [&str; 2] = ["path", "static"];
 
 /// What a route appends to the source of its scopes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,20 +39,26 @@ impl KnownSources {
     }
 
     /// Returns the possible IDs, including those after redirects. There are none unless `filter` has a scope and a key.
+    ///
+    /// Nor are there any if a caller with that scope could have a record whose ID cannot be computed. Finding one record
+    /// would end the search, and hide that one.
     pub(crate) fn ids(&self, namespace: &Namespace, filter: &Filter) -> Vec<OperationId> {
-        let (Some(value), Some(Ok(key))) = (&filter.scope, filter.key.as_deref().map(Key::from_decoded)) else {
-            return Vec::new();
-        };
+        let Some(value) = &filter.scope else { return Vec::new() };
+        let is_wanted =
+            |source: &str| filter.scope_source.as_deref().is_none_or(|wanted| source_name(wanted) == source);
         let mut ids = Vec::new();
-        for (source, endpoint) in &self.0 {
-            // Skip a source of which only some IDs can be computed. Finding one record would end the search, and
-            // hide the same caller's records on other paths.
+        for (source, endpoint) in self.0.iter().filter(|(source, _)| is_wanted(source)) {
             if self.0.contains(&(source.clone(), Endpoint::Variable)) {
-                continue;
+                // Skip the usual sources of webhooks instead, or one such route would make every search a scan.
+                if SOURCES_WITHOUT_CALLERS.contains(&source.as_str()) {
+                    continue;
+                }
+                return Vec::new();
             }
             let Ok(scope) = Scope::new(source, value) else { continue };
             let scope = if let Endpoint::Fixed(path) = endpoint { scope.for_endpoint(path) } else { scope };
-            let first = Identity::new(namespace.clone(), scope, key.clone());
+            let Some(Ok(key)) = filter.key_in(&scope).as_deref().map(Key::from_decoded) else { return Vec::new() };
+            let first = Identity::new(namespace.clone(), scope, key);
             ids.extend((0..=MAX_REDIRECTS).map(|count| first.after_redirects(count).id()));
         }
         ids

@@ -157,7 +157,7 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
     responses(
         (status = 200, description = "The record was deleted.", body = ActionView),
         (status = 404, description = "The record does not exist or has expired."),
-        (status = 409, description = "The operation is executing, or the record has another version."),
+        (status = 409, description = "The operation is executing, another record depends on this one, or it has another version."),
     ),
 )]
 pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {

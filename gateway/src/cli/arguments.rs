@@ -196,6 +196,9 @@ pub(crate) enum Command {
     ///
     /// Also marks records as unknown if their gateway's lease has expired. Running gateways do both
     /// periodically.
+    ///
+    /// It never deletes the steps of resumable routes. If you have turned off the sweeps of the Rust library or the
+    /// Python package, schedule `SELECT oncekey.sweep(100)` instead, and repeat it until it returns less than 10.
     #[command(args = STORE_FLAGS.map(flag), arg = flag("--json"))]
     Sweep {
         /// Reason to record in the audit log
@@ -352,7 +355,7 @@ mod tests {
 
     #[test]
     fn store_commands_accept_store_flags() {
-        for command in ["migrate", "sweep", "stats", "records list", "records purge --state unknown"] {
+        for command in ["migrate", "sweep", "stats", "records list", "records purge --scope acc-1"] {
             assert!(parse(&format!("oncekey {command} --store memory:")).is_ok(), "{command}");
             let with_namespace = parse(&format!("oncekey {command} --store memory: --namespace pay"));
             let settings = load(&with_namespace.expect(command).sources).expect(command).settings;

@@ -10,7 +10,7 @@
 
 use oncekey_core::TitleCase;
 use oncekey_core::policy::{StatusSet, inherited_message_ttl};
-use oncekey_core::problem::Profile;
+use oncekey_core::problem::{Code, Profile};
 use oncekey_tower::Route;
 use oncekey_tower::policy::{OnUnknown, Policy};
 use toml::Value;
@@ -35,7 +35,7 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
         Profile::Webhook => vec![
             ("key", "optional".into()),
             ("key_format", "any".into()),
-            ("in_progress_status", i64::from(preset.get_response_options().format().in_progress.as_u16()).into()),
+            ("in_progress_status", i64::from(Code::InProgress.status(profile).as_u16()).into()),
         ],
         _ => Vec::new(),
     });

@@ -68,7 +68,7 @@ async function resolvesRecordByKeyboard(page) {
   await page.keyboard.press("Enter");
   await page.getByLabel("Resolve as completed").focus();
   await page.keyboard.press("Space");
-  await page.locator("#change-effect", { hasText: "will not execute again" }).waitFor();
+  await page.locator("#change-effect", { hasText: "no retry will execute" }).waitFor();
   assert.ok(await page.locator("#change [value=purge]").isHidden());
   await page.getByRole("textbox", { name: "Status" }).fill("201");
   await page.getByLabel("Body", { exact: true }).fill('{"order_id":"mistyped"}');

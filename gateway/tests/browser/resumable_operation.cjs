@@ -1,4 +1,4 @@
-// Checks that the page marks a resumable operation, never resolves it as failed, and leaves its step out of a bulk change.
+// Checks that the page marks a resumable operation, never resolves it as failed, and never purges its step.
 // See tests/it/exactly_once/dashboard.rs.
 //
 // Usage: node resumable_operation.cjs URL SCREENSHOT
@@ -21,6 +21,7 @@ async function check(page) {
   await page.locator("#resolve").click();
   await page.locator("#change-description", { hasText: "completed with a 4xx" }).waitFor();
   assert.ok(await page.getByLabel("Resolve as failed").isHidden());
+  assert.match(await page.locator("#change-effect").innerText(), /make sure that it has ended/);
   await capture("resolve");
   await page.locator("#change-cancel").click();
   await page.locator("#record .close").click();
@@ -30,10 +31,17 @@ async function check(page) {
   await row("[step]").waitFor();
   await page.locator("#bulk").click();
   await page.getByLabel("Resolve as failed").check();
-  assert.match(await page.locator("#change-description").innerText(), /affects 2 records.*1 resumable operation.*leaves out 1 step/);
+  assert.match(await page.locator("#change-description").innerText(), /found 2 records.*leaves out 1 resumable operation/);
   await capture("bulk");
   await page.getByRole("button", { name: "Resolve 1 record" }).click();
   await page.locator("#change-result", { hasText: /Resolved 1 of 1 record.*leaves out 1 resumable operation/ }).waitFor();
+  await page.locator("#change-cancel").click();
+
+  await row("[step]").getByRole("button").click();
+  await page.locator("#purge").click();
+  await page.locator("#change-apply").click();
+  await page.locator("#change-result.error", { hasText: /is a step.*Nothing was changed/ }).waitFor();
+  await capture("purge-step");
 }
 
 (async () => {

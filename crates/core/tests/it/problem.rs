@@ -101,7 +101,7 @@ fn in_progress_is_plain_json_only_for_202() {
     let problem = Problem::new(Code::InProgress).with_operation_id(id);
     let expected = json!({"detail": "Processing", "status": "processing", "operation_id": id.to_string()});
     let render = |in_progress: u16| {
-        let format = with!(ProblemFormat::default(), in_progress = StatusCode::from_u16(in_progress).unwrap());
+        let format = with!(ProblemFormat::default(), in_progress = StatusCode::from_u16(in_progress).ok());
         (format.status(Code::InProgress).as_u16(), problem.media_type(&format), body_with(&problem, &format))
     };
     assert_eq!(render(202), (202, "application/json", expected));
@@ -198,5 +198,13 @@ fn page_advises_a_reload_exactly_if_a_retry_may_succeed() {
         assert_eq!(page.contains("reload this page"), problem.is_retryable(), "{page}");
         let was_refused = problem.retry.as_str() == "fix-request" || problem.code == Code::KeyReused;
         assert_eq!(page.contains("fill in the form again"), was_refused, "{page}");
+    }
+}
+
+#[test]
+fn format_shows_only_a_status_that_it_sends() {
+    assert_eq!(ProblemFormat::default().in_progress, None);
+    for format in Profile::ALL.map(ProblemFormat::new) {
+        assert!(format.in_progress.is_none_or(|status| status == format.status(Code::InProgress)), "{format:?}");
     }
 }

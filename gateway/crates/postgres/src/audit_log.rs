@@ -1,6 +1,9 @@
 //! Lists and trims the audit log. `records/update.rs` writes its entries.
 
-use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES, Timestamp};
+use oncekey_core::sql::{ONCE_SCOPE_PREFIX, SCOPE_SOURCE};
+use oncekey_store::{
+    AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES, Timestamp, key_of_once,
+};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
@@ -22,7 +25,9 @@ pub(crate) async fn list(
         WHERE seq < $1 AND namespace = $2
             AND ($3 IS NULL OR id = $3)
             AND ($4 IS NULL OR entry #>> '{change,subject,scope}' = $4)
-            AND ($5 IS NULL OR entry #>> '{change,subject,key}' = $5)
+            AND ($5 IS NULL OR entry #>> '{change,subject,key}' = CASE
+                WHEN entry #>> '{change,subject,scope_source}' = $7 AND starts_with(entry #>> '{change,subject,scope}', $8)
+                THEN $9 ELSE $5 END)
         ORDER BY seq DESC LIMIT $6 + 1";
     let params: &[Param<'_>] = &[
         (&before, Type::INT8),
@@ -31,6 +36,9 @@ pub(crate) async fn list(
         (&filter.scope, Type::TEXT),
         (&filter.key, Type::TEXT),
         (&i64::from(limit), Type::INT8),
+        (&SCOPE_SOURCE, Type::TEXT),
+        (&ONCE_SCOPE_PREFIX, Type::TEXT),
+        (&filter.key.as_deref().map(key_of_once), Type::TEXT),
     ];
     let decode = |row: &Row| {
         let entry = AuditEntry::decode(row.try_get::<_, PgTimestamp>(1)?.0, row.try_get::<_, &str>(2)?.as_bytes());

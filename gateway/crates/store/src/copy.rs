@@ -52,11 +52,7 @@ impl StoreHandle {
     async fn load(&self, listed: RecordSnapshot) -> Result<Option<FullRecord>, StoreError> {
         let id = listed.record.identity.id();
         let found = if listed.record.response_status.is_some() { self.backend().get(id).await? } else { Some(listed) };
-        Ok(found.map(|RecordSnapshot { record, response, first_token, .. }| FullRecord {
-            record,
-            response,
-            first_token,
-        }))
+        Ok(found.map(|RecordSnapshot { record, response, .. }| FullRecord { record, response }))
     }
 
     /// Inserts the records that do not exist yet. They must belong to this namespace.

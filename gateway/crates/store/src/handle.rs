@@ -263,7 +263,7 @@ impl StoreHandle {
     pub async fn set_expiry(&self, id: OperationId, token: Token, expires: Timestamp) -> Result<bool, StoreError> {
         let store = &self.0.store;
         let update = async {
-            let Some(RecordSnapshot { mut record, response, first_token, .. }) = store.get(id).await? else {
+            let Some(RecordSnapshot { mut record, response, .. }) = store.get(id).await? else {
                 return Ok(false);
             };
             if (record.token, record.state) != (token, State::Completed) {
@@ -271,7 +271,7 @@ impl StoreHandle {
             }
             record.times.expires = Some(expires);
             let expected = Expected::of(&record);
-            let put = Some(FullRecord { record, response, first_token });
+            let put = Some(FullRecord { record, response });
             Ok(store.update(vec![Update::new(id, expected, put)]).await? == [true])
         };
         self.measure(CallKind::Complete, update).await

@@ -46,7 +46,7 @@ mod timestamp;
 mod token;
 mod transition;
 
-pub use admin::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Resolution};
+pub use admin::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Resolution, operation_of_step};
 pub use audit::{
     AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, MAX_AUDIT_ENTRIES, Operator,
 };
@@ -57,7 +57,9 @@ pub use copy::{PAGE_BYTES, PAGE_RECORDS};
 pub use error::StoreError;
 pub use guarantee::{Guarantee, GuaranteeLevel};
 pub use handle::StoreHandle;
-pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats, is_digest, source_name, stored_key, stored_source};
+pub use listing::{
+    Counting, Cursor, Filter, Gauges, Page, Stats, is_digest, key_of_once, source_name, stored_key, stored_source,
+};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
 pub use record::{EffectiveState, Record, State, effective_state};

@@ -198,7 +198,7 @@ impl Store for MemoryStore {
             }
             let oldest = table.by_claim.first_key_value().map_or(0, |(seq, _)| *seq);
             let seq = table.remove(id).map_or(oldest - 1, |replaced| replaced.seq);
-            if let Some(FullRecord { record, response, .. }) = put {
+            if let Some(FullRecord { record, response }) = put {
                 let response = response.as_deref().map(EncodedResponse::new);
                 table.insert(Entry { record: Box::new(record), response, seq });
             }

@@ -67,7 +67,7 @@ pub fn decode_record<'a>(
     let now = row.time()?.ok_or(INVALID)?;
     let lease_expiry = row.time()?;
     let owner_alive = lease_expiry.is_some_and(|until| now < until) || record.owner == OwnerId::APPLICATION;
-    Ok(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now, first_token: None })
+    Ok(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now, is_resumable: false })
 }
 
 const INVALID: &str = "a column has an invalid value";

@@ -21,8 +21,8 @@ pub enum Event {
     Release,
     /// The owner records that the outcome is unknown.
     MarkUnknown(Cause),
-    /// The owner claimed a record whose outcome was unknown, but never sent the request. The record
-    /// becomes unknown again, and the attempt is not counted.
+    /// The owner claimed a record whose outcome was unknown, but never sent the request, or the upstream
+    /// rejected it as in progress. The record becomes unknown again, and the attempt is not counted.
     Revert(Cause),
     /// Any node detects that the owner is dead or that the claim's deadline has passed.
     ExpireClaim,

@@ -35,8 +35,11 @@ export async function loadAttentionRecords() {
   return { unknown, stuck, readAt };
 }
 
+/** Returns whether the rows of these records must name their source. Equal scopes from different sources are different callers. */
+export const hasSeveralSources = (listed) => new Set(listed.map(sourceName)).size > 1;
+
 /** Returns a table row with the columns State, Request, Result, Scope, Key and Claimed. */
-export function summaryRow(record) {
+export function summaryRow(record, namesSource) {
   const open = button(stateBadge(record), () => navigate({ id: record.id }), { class: "plain", "data-id": record.id });
   const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
   const deadline = isRecordedError(record) ? element("span", ` until ${formatExpiry(record)}`, { class: "note" }) : null;
@@ -44,23 +47,21 @@ export function summaryRow(record) {
     element("td", [open, resumableNote(record)]),
     element("td", requestLine(record)),
     element("td", [result, deadline]),
-    element("td", wrapped(record.scope)),
+    element("td", [wrapped(record.scope), namesSource ? sourceNote(record) : null]),
     element("td", [wrapped(record.key), hashNote(record)], { class: "code" }),
     element("td", relativeTime(record.started_at)),
   ]);
 }
 
 /**
- * Returns the rows of the search. Equal scopes from different sources are different callers, so the rows name their source
- * if they have several, or if the search is for a scope. A bulk change needs a filter, so only a list with a filter marks
- * the rows that the change would leave out.
+ * Returns the rows of the search, which always name their source if the search is for a scope. A bulk change needs a filter,
+ * so only a list with a filter marks the rows that the change would leave out.
  */
 function searchRows(listed) {
-  const namesSources = records.filter.scope || new Set(listed.map(sourceName)).size > 1;
+  const namesSources = records.filter.scope || hasSeveralSources(listed);
   const hasFilter = Object.values(records.filter).some(Boolean);
   return listed.map((record) => {
-    const row = summaryRow(record);
-    if (namesSources) row.cells[3].append(sourceNote(record));
+    const row = summaryRow(record, namesSources);
     if (hasFilter && !records.wasAskedFor(record)) row.cells[0].append(element("span", " after your search", { class: "note" }));
     row.append(numberCell(formatNumber(record.attempts)), numberCell(formatNumber(record.replays)));
     return row;

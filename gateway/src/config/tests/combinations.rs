@@ -340,7 +340,12 @@ fn response_options_follow_profile_unless_overridden() {
         let vary: Vec<_> =
             options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
         let format = options.format();
-        (format.profile.name(), format.in_progress.as_u16(), format.type_base.clone(), vary.join("+"))
+        (
+            format.profile.name(),
+            format.status(oncekey_core::problem::Code::InProgress).as_u16(),
+            format.type_base.clone(),
+            vary.join("+"),
+        )
     };
     let inherited = ("ietf", 409, "https://top.example/".to_owned(), "Origin".to_owned());
     assert_eq!(summarize(&config.defaults.response_options(&config.settings)), inherited);

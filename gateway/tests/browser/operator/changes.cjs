@@ -78,7 +78,7 @@ async function bulkChangeOfCountedRecords(page) {
 
 async function bulkChangeAfterColleague(page) {
   await unknownOrders("acc-1", 2);
-  await open(page, "?state=unknown");
+  await open(page, "?scope=acc-1&state=unknown");
   await rows(page).nth(1).waitFor();
   await page.locator("#bulk").click();
   await page.getByRole("radio", { name: "Purge" }).check();
@@ -156,7 +156,7 @@ async function bulkChangeKeepsInput(page) {
 
   // The first attempt fails, which must not cost the input either.
   await page.route(/cursor=/, (route) => route.abort(), { times: 1 });
-  for (const [selector, text] of [["#change-result", "could not be read"], ["#change-description", "affects 25 records"]]) {
+  for (const [selector, text] of [["#change-result", "could not be read"], ["#change-description", "found 25 records"]]) {
     await page.getByRole("button", { name: "List the remaining pages" }).click();
     await waitForText(page, selector, text);
     assert.deepEqual(await entered(), { as: "completed", ...fields });
@@ -243,10 +243,24 @@ async function bulkChangeAfterLateOutcome(page) {
 
   await page.locator("#bulk").click();
   await page.getByRole("button", { name: "List the remaining pages" }).click();
-  await waitForText(page, "#change-description", /affects 2[56] records/);
+  await waitForText(page, "#change-description", /found 2[56] records/);
   await page.getByLabel("Resolve as failed").check();
   await apply(page);
   assert.deepEqual(await storedKeys("?state=unknown"), ["late"]);
+}
+
+async function bulkPurgeNeedsScope(page) {
+  await order("acc-1", "first", 502);
+  await order("acc-2", "second", 502);
+  await open(page, "?state=unknown");
+  await rows(page).nth(1).waitFor();
+  await page.locator("#bulk").click();
+  await page.getByLabel("Resolve as failed").check();
+  assert.ok(await page.locator("#change [value=purge]").isHidden());
+  assert.match(await page.locator("#change-description").innerText(), /To purge records, search for their scope/);
+  await screenshot(page, "bulk-change-without-scope");
+  await apply(page);
+  await waitForText(page, "#change-result", "Resolved 2 of 2 records");
 }
 
 async function bulkChangeOfTwoSources(page) {
@@ -359,5 +373,5 @@ module.exports = {
   purgeAfterRetry, correctionAfterCorrection, bulkChangeOfListedSearch, bulkChangeOfCountedRecords, bulkChangeOfOutdatedList,
   bulkChangeOfLaterPages, bulkChangeAfterPoll, bulkChangeAfterChange, bulkChangeAfterLateOutcome, bulkChangeOfTwoSources,
   bulkChangeLeavesNewRecord, bulkChangeKeepsInput, bulkChangeAfterCrash, bulkChangeAfterColleague, doubleClick, lateResult, lostResult,
-  dialogsNameSource, freeTextKey,
+  dialogsNameSource, freeTextKey, bulkPurgeNeedsScope,
 };

@@ -261,7 +261,28 @@ async function auditLogNamesSource(page) {
   }
 }
 
+async function attentionNamesSources(page) {
+  await order("42", "order-1", 502);
+  await order({ "X-Partner-Id": "42" }, "order-1", 502);
+  await open(page);
+  const scopes = page.locator("#attention tbody td:nth-child(4)");
+  await scopes.nth(1).waitFor();
+  assert.deepEqual(await scopes.allTextContents(), ["42 from header:X-Partner-Id", "42 from header:X-Account-Id"]);
+  await screenshot(page, "attention-with-two-sources");
+}
+
+async function searchFindsBothSources(page) {
+  await order("42", "order-1");
+  await order({ "X-Partner-Id": "42" }, "order-1");
+  await open(page, "?scope=42&key=order-1");
+  await rows(page).first().waitFor();
+  const scopes = await page.locator("#records tbody td:nth-child(4)").allTextContents();
+  assert.deepEqual(scopes, ["42 from header:X-Partner-Id", "42 from header:X-Account-Id"]);
+  await screenshot(page, "search-with-two-sources", { fullPage: true });
+}
+
 module.exports = {
   lateRecord, listFollowsStore, listKeepsPages, slowSignIn, slowSearch, longNames, urlHoldsView, threeOutcomes,
   auditLogAndSignOut, backAfterSignOut, indentedBody, responseNotStored, auditLogNamesSource, escapeAtSignIn,
+  attentionNamesSources, searchFindsBothSources,
 };

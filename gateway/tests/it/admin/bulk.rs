@@ -124,6 +124,18 @@ async fn validates_filter_and_requires_explicit_all() {
 }
 
 #[tokio::test]
+async fn purge_by_filter_needs_a_scope() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    for filter in [json!({"older_than": "0s"}), json!({"state": "unknown"}), json!({"key": "k-1"})] {
+        let response = post_bulk(&fixture, "purge", &json!({"filter": filter})).await;
+        assert_eq!(response.status, 400, "{filter}");
+        assert!(response.detail().contains("must name a scope"), "{}", response.detail());
+    }
+    assert_eq!(fixture.state(id).await, Some(State::Unknown));
+}
+
+#[tokio::test]
 async fn validates_resolution_and_limits_body_size() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
@@ -151,7 +163,7 @@ async fn stops_at_record_limit_and_resumes() {
     for number in 0..10_001 {
         fixture.unknown(&format!("k-{number}")).await;
     }
-    let purge = json!({"filter": {"state": "unknown"}});
+    let purge = json!({"filter": {"scope": "acc-1", "state": "unknown"}});
     let first = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(
         (&first["matched"], &first["changed"], &first["has_more"]),
@@ -192,7 +204,7 @@ async fn store_failure_reports_progress_and_can_be_retried() {
     // batch succeed. The second batch is applied, but its acknowledgement is lost.
     fixture.store.hold_after(Op::Purge).open();
     fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
-    let purge = json!({"filter": {"state": "unknown"}});
+    let purge = json!({"filter": {"scope": "acc-1", "state": "unknown"}});
     let failed = post_bulk(&fixture, "purge", &purge).await;
     assert_eq!(failed.status, 503);
     assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
@@ -280,7 +292,7 @@ async fn record_whose_source_cannot_be_told_is_counted_and_changed_only_on_reque
     for (action, body) in [
         ("purge", json!({"filter": {"scope": "7"}})),
         ("purge", json!({"filter": {"scope": "7", "scope_source": ACCOUNT}})),
-        ("purge", json!({"filter": {"route": "/orders", "scope_source": ACCOUNT}})),
+        ("resolve", json!({"filter": {"route": "/orders", "scope_source": ACCOUNT}, "as": "failed"})),
         ("resolve", json!({"filter": {"scope": "7"}, "as": "failed"})),
         ("resolve", json!({"filter": {"scope": "7"}, "as": "completed", "response": {"status": 200}})),
     ] {
@@ -294,8 +306,12 @@ async fn record_whose_source_cannot_be_told_is_counted_and_changed_only_on_reque
         let by_digest = json!({"filter": {"scope": "7", "scope_source": own_digest}});
         assert_eq!(post_bulk(&fixture, "purge", &by_digest).await.json()["ids"], json!([own.to_string()]));
         assert_eq!(fixture.state(partner).await, Some(State::Unknown));
-        post_bulk(&fixture, "purge", &json!({"filter": {"route": "/orders"}})).await;
-        assert_eq!(fixture.state(partner).await, None, "a filter that names no caller includes the record");
+        post_bulk(&fixture, "resolve", &json!({"filter": {"route": "/orders"}, "as": "failed"})).await;
+        assert_eq!(
+            fixture.state(partner).await,
+            Some(State::Failed),
+            "a filter that names no caller includes the record"
+        );
     }
 }
 

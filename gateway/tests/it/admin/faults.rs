@@ -12,7 +12,7 @@ use futures_util::{FutureExt as _, StreamExt as _};
 use http::{Method, Request};
 use oncekey_store::{State, Store};
 use oncekey_testkit::store::{Fault, Gate, Op};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::admin::fixture::{fixture, send_request};
 
@@ -47,6 +47,21 @@ async fn hung_store_affects_only_store_endpoints() {
     for (path, status) in [("/healthz", 200), ("/readyz", 200), ("/readyz?store", 503), ("/metrics", 200)] {
         assert_eq!(fixture.get(path).await.status, status, "{path}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn purge_of_one_record_gives_up_on_a_hung_store_as_soon_as_a_read() {
+    let fixture = fixture().await;
+    for op in OPS {
+        fixture.store.fail_always(op, Fault::HeldBefore(Gate::default()));
+    }
+    let mut waits = Vec::new();
+    for method in [Method::GET, Method::DELETE] {
+        let started = Instant::now();
+        assert_eq!(fixture.send(method, &format!("/api/v1/records/{ID}"), "").await.status, 503);
+        waits.push(started.elapsed());
+    }
+    assert_eq!(waits[1], waits[0]);
 }
 
 #[tokio::test]

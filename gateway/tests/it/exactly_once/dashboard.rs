@@ -159,6 +159,7 @@ async fn marks_a_resumable_operation_and_does_not_resolve_it_as_failed() {
     dashboard.run_in_browser("resumable_operation.cjs", &[], "resumable-operation").await;
     assert_eq!(sql.count("oncekey.idempotency_keys WHERE state = 'failed' AND first_token IS NULL").await, 1);
     assert_eq!(sql.count("oncekey.idempotency_keys WHERE state = 'failed'").await, 1);
+    assert_eq!(sql.count(STEP_RESULTS).await, 1);
 }
 
 #[tokio::test]

@@ -3,13 +3,13 @@
 use std::process::Output;
 
 use oncekey_core::sql::STEP_SCOPE_PREFIX;
-use oncekey_testkit::{Client, scratch_dir};
+use oncekey_testkit::{Client, free_address, scratch_dir};
 
 use super::application::Example;
 use super::sql_records::{END_LEASES, lease_call, migrated, succeed};
 use super::{Sql, order};
 use crate::command::{assert_failure, run, stderr, stdout_json};
-use crate::server::postgres_url;
+use crate::gateway::harness::Gateway;
 
 /// The records of the steps that still have their result.
 pub(super) const STEP_RESULTS: &str = r#"oncekey.idempotency_keys WHERE response_body = '"pm_visa"'"#;
@@ -30,25 +30,39 @@ fn records(store: &str, arguments: &[&str]) -> Output {
 }
 
 #[tokio::test]
-async fn bulk_purge_leaves_out_the_steps_that_it_does_not_name() {
+async fn step_can_be_purged_only_after_its_operation() {
     let (store, sql) = migrated().await;
-    let id = lose_checkout(&sql, "acc-1", "cart-1").await;
-    sql.execute("UPDATE oncekey.idempotency_keys SET started_at = now() - interval '2 hours' WHERE route = 'step'")
-        .await;
-    for filter in [["--older-than", "1h"], ["--state", "completed"], ["--key", "order"]] {
-        let output = records(&store, &[&["purge", "--yes", "--json"], &filter[..]].concat());
-        let summary = stdout_json(&output);
-        assert_eq!((summary["matched"].as_u64(), summary["steps"].as_u64()), (Some(0), Some(1)), "{filter:?}");
-        assert!(stderr(&output).contains("1 record of steps left out"), "{output:?}");
-        assert_eq!(sql.count(STEP_RESULTS).await, 1, "{filter:?}");
-    }
+    let steps = "oncekey.idempotency_keys WHERE route = 'step'";
+    for is_by_id in [true, false] {
+        let id = lose_checkout(&sql, "acc-1", "cart-1").await;
+        let scope = format!("{STEP_SCOPE_PREFIX}{id} use");
+        let step: String =
+            sql.client.query_one(&format!("SELECT id::text FROM {steps}"), &[]).await.expect("ID").get(0);
+        for option in ["--dry-run", "--yes"] {
+            assert_failure(&records(&store, &["purge", &step, option]), 1, &["is a step", "Nothing was changed"]);
+            let output = records(&store, &["purge", "--scope", &scope, "--json", option]);
+            let summary = stdout_json(&output);
+            assert_eq!((summary["matched"].as_u64(), summary["steps"].as_u64()), (Some(0), Some(1)), "{option}");
+            assert!(stderr(&output).contains("1 record of steps left out"), "{output:?}");
+        }
+        assert_eq!(sql.count(STEP_RESULTS).await, 1);
 
-    lose_checkout(&sql, "acc-1", "cart-2").await;
-    let scope = format!("{STEP_SCOPE_PREFIX}{id} use");
-    for (filter, left) in [(["--scope", &scope], 1), (["--route", "step"], 0)] {
-        assert!(records(&store, &[&["purge", "--yes"], &filter[..]].concat()).status.success());
-        assert_eq!(sql.count("oncekey.idempotency_keys WHERE route = 'step'").await, left, "{filter:?}");
+        succeed(&store, &["records", "purge", "--all", "--yes"]);
+        assert_eq!((sql.count(STEP_RESULTS).await, sql.count(steps).await), (0, 1));
+        let selection = if is_by_id { &[step.as_str()][..] } else { &["--scope", &scope] };
+        succeed(&store, &[&["records", "purge", "--yes"], selection].concat());
+        assert_eq!(sql.count(steps).await, 0);
     }
+}
+
+#[tokio::test]
+async fn step_of_an_expired_operation_can_be_purged() {
+    let (store, sql) = migrated().await;
+    let scope = format!("{STEP_SCOPE_PREFIX}{} use", lose_checkout(&sql, "acc-1", "cart-1").await);
+    sql.execute("SELECT oncekey.sweep(); UPDATE oncekey.idempotency_keys SET expires_at = now() WHERE route <> 'step'")
+        .await;
+    succeed(&store, &["records", "purge", "--scope", &scope, "--yes"]);
+    assert_eq!(sql.count(STEP_RESULTS).await, 0);
 }
 
 #[tokio::test]
@@ -106,20 +120,6 @@ async fn purge_erases_the_steps_of_only_the_operations_that_it_deletes() {
 }
 
 #[tokio::test]
-async fn copied_operation_stays_resumable() {
-    let ((source, sql), store) = (migrated().await, postgres_url().await);
-    let id = lose_checkout(&sql, "acc-1", "cart-1").await;
-    assert!(run(&["copy", "--from", &source, "--to", &store]).status.success());
-    let copy = Sql::connect(&store).await;
-    let select = "SELECT first_token::text FROM oncekey.idempotency_keys WHERE first_token IS NOT NULL";
-    let first_token: String = sql.client.query_one(select, &[]).await.expect("token").get(0);
-    assert_eq!(copy.count(&format!("oncekey.idempotency_keys WHERE first_token = '{first_token}'")).await, 1);
-    assert_failure(&records(&store, &["resolve", &id, "--as", "failed"]), 1, &["is resumable"]);
-    succeed(&store, &["records", "purge", "--all", "--yes"]);
-    assert_eq!(copy.count(STEP_RESULTS).await, 0);
-}
-
-#[tokio::test]
 async fn purge_scans_for_steps_once_and_only_if_a_record_is_resumable() {
     let (store, sql) = migrated().await;
     let claims = |scope: &str, count: u32, options: &str| {
@@ -160,6 +160,34 @@ async fn purge_erases_the_steps_that_the_python_package_has_saved() {
     sql.wait_for_any("oncekey.idempotency_keys WHERE idempotency_key = 'cart-1' AND state = 'completed'").await;
     let results = "oncekey.idempotency_keys WHERE response_body <> ''";
     assert_eq!(sql.count(results).await, 2);
-    succeed(&store, &["records", "purge", "--key", "cart-1", "--yes"]);
+    succeed(&store, &["records", "purge", "--all", "--yes"]);
     assert_eq!((sql.count(results).await, sql.count("oncekey.idempotency_keys").await), (0, 1));
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn gateways_retries_finish_the_order_of_a_crashed_resumable_route() {
+    let (store, sql) = migrated().await;
+    let address = free_address().expect("allocate port");
+    let start = || Example::ResumableFastApi.start_at(address, &store, &[("LEASE_SECONDS", "3600")]);
+    let application = start().await;
+    let gateway = Gateway::start(&format!("http://{address}"), "[defaults]\non_unknown = 'retry'").await;
+    let request = order("/orders", "cart-1");
+
+    let blocker = Sql::connect(&store).await;
+    blocker.execute("BEGIN; LOCK TABLE orders").await;
+    let first = gateway.send_in_background(&request);
+    sql.wait_for_any("pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'").await;
+    drop(application);
+    assert_eq!(first.await.problem(), Some("outcome-unknown"));
+    blocker.execute("ROLLBACK").await;
+
+    // Make the dead attempt older than `duplicate_wait`, so that the application rejects each retry at once.
+    sql.execute("UPDATE oncekey.idempotency_keys SET started_at = started_at - interval '1 minute'").await;
+    let _application = start().await;
+    for _ in 0..10 {
+        assert_eq!(gateway.send(&request).await.status, 503);
+    }
+    sql.execute(END_LEASES).await;
+    assert_eq!((gateway.send(&request).await.status.as_u16(), sql.count("orders").await), (201, 1));
 }

@@ -1,9 +1,11 @@
 //! The operator's commands on records that applications made with `oncekey.claim`.
 
-use oncekey_testkit::scratch_dir;
+use oncekey_core::Key;
+use oncekey_testkit::{CountingUpstream, scratch_dir};
 
-use super::Sql;
-use crate::command::{EXIT_USAGE, assert_failure, guide_block, run, stdout};
+use super::{Sql, order};
+use crate::command::{EXIT_USAGE, assert_failure, guide_block, run, run_script, stdout, stdout_json};
+use crate::gateway::harness::Gateway;
 use crate::server::postgres_url;
 
 const CLAIM: &str = "oncekey.claim('acc-1', 'order-1', sha256('order'), route => '/orders')";
@@ -15,8 +17,8 @@ pub(super) fn succeed(store: &str, arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn records_can_be_listed_shown_copied_and_purged() {
-    let (source, destination) = (postgres_url().await, postgres_url().await);
+async fn records_can_be_listed_shown_and_purged() {
+    let source = postgres_url().await;
     let sql = Sql::connect(&source).await;
     sql.execute(&succeed(&source, &["migrate", "--print-sql"])).await;
     sql.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{{}}', 'the order') FROM {CLAIM}")).await;
@@ -27,12 +29,130 @@ async fn records_can_be_listed_shown_copied_and_purged() {
     assert!(shown.contains("sql") && shown.contains("completed") && shown.contains("/orders"), "{shown}");
     assert!(words(&shown).contains("attempts - replays -"), "{shown}");
 
-    let copied = run(&["copy", "--from", &source, "--to", &destination]);
-    assert!(copied.status.success(), "{copied:?}");
-    let copy = Sql::connect(&destination).await;
-    assert_eq!(copy.count(&format!("{CLAIM} WHERE result = 'completed' AND body = 'the order'")).await, 1);
-    succeed(&destination, &["records", "purge", "--scope", "acc-1", "--key", "order-1", "--yes"]);
-    assert_eq!(copy.count("oncekey.idempotency_keys").await, 0);
+    succeed(&source, &["records", "purge", "--scope", "acc-1", "--key", "order-1", "--yes"]);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 0);
+}
+
+/// Claims and completes a key in one transaction. `arguments` are those of `oncekey.claim`.
+async fn complete(sql: &Sql, arguments: &str) {
+    sql.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{{}}', '1') FROM oncekey.claim({arguments})"))
+        .await;
+}
+
+#[tokio::test]
+async fn copy_refuses_a_source_until_its_records_of_a_library_have_expired() {
+    let ((source, sql), destination) = (migrated().await, postgres_url().await);
+    let upstream = CountingUpstream::start().await;
+    let gateway = Gateway::on_store(&source, &upstream.url(), "").await;
+    gateway.send(&order("/orders", "order-1")).await;
+    gateway.stop().await;
+    complete(&sql, "'[once] billing', '7', sha256(''), namespace => 'workers'").await;
+    let copy = || run(&["copy", "--from", &source, "--to", &destination, "--json"]);
+
+    assert_failure(&copy(), EXIT_USAGE, &["`workers`", "PostgreSQL's own tools", "Nothing was changed"]);
+    let copied = Sql::connect(&destination).await;
+    assert_eq!(sql.count("oncekey.idempotency_copy").await, 0);
+    assert_eq!(copied.count("pg_namespace WHERE nspname = 'oncekey'").await, 0);
+
+    sql.execute("UPDATE oncekey.idempotency_keys SET expires_at = now() WHERE namespace = 'workers'").await;
+    assert_eq!(stdout_json(&copy())["records"], 1);
+}
+
+#[tokio::test]
+async fn copy_fills_a_database_that_a_library_uses() {
+    let ((store, sql), upstream) = (migrated().await, CountingUpstream::start().await);
+    let directory = scratch_dir().expect("create directory");
+    let file = format!("sqlite:{}", directory.path().join("keys.db").display());
+    let gateway = Gateway::on_store(&file, &upstream.url(), "").await;
+    gateway.send(&order("/orders", "order-1")).await;
+    gateway.stop().await;
+    let copy = || run(&["copy", "--from", &file, "--to", &store]);
+
+    complete(&sql, "'[once] billing', '7', sha256('')").await;
+    lease(&sql, "order-2").await;
+    assert_failure(&copy(), 1, &["holds a lease"]);
+    sql.execute(&format!("{END_LEASES} WHERE state = 'processing'")).await;
+    assert!(copy().status.success());
+    let gateway = Gateway::on_store(&store, &upstream.url(), "").await;
+    assert!(gateway.send(&order("/orders", "order-1")).await.is_replay());
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE scope_source = 'sql'").await, 2);
+}
+
+#[tokio::test]
+async fn purge_by_filter_needs_a_scope() {
+    let (store, sql) = migrated().await;
+    complete(&sql, "'[once] billing', '7', sha256(''), ttl => '36000 days', route => 'once'").await;
+    sql.execute("UPDATE oncekey.idempotency_keys SET started_at = now() - interval '8 days'").await;
+    let filters: [&[&str]; 5] = [
+        &["--older-than", "7d"],
+        &["--state", "completed"],
+        &["--key", "7"],
+        &["--route", "once"],
+        &["--scope-source", "sql", "--older-than", "7d"],
+    ];
+    for filter in filters {
+        for option in ["--dry-run", "--yes"] {
+            let output = run(&[&["records", "purge", option, "--store", &store], filter].concat());
+            assert_failure(&output, EXIT_USAGE, &["must name a scope", "admin.md#purge-a-list-of-records"]);
+        }
+    }
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 1);
+    succeed(&store, &["records", "purge", "--scope", "[once] billing", "--older-than", "7d", "--yes"]);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 0);
+}
+
+#[tokio::test]
+async fn guides_commands_purge_the_finished_records_of_one_route() {
+    let (store, sql) = migrated().await;
+    for (scope, route) in [("acc-1", "/orders"), ("acc-2", "/orders"), ("acc-3", "/refunds")] {
+        complete(&sql, &format!("'{scope}', 'k', sha256(''), route => '{route}'")).await;
+    }
+    let directory = scratch_dir().expect("create directory");
+    let commands = guide_block("operations/admin.md", "Purge a list of records", "sh");
+    let script = format!("cd '{}'\n{commands}", directory.path().display());
+    run_script(&script, &[("ONCEKEY_STORE", &store)]);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE route = '/orders'").await, 0);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 1);
+
+    record_value_and_202(&sql).await;
+    run_script(&format!("{} || true", script.trim_end()), &[("ONCEKEY_STORE", &store)]);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE route = '/orders'").await, 1);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE idempotency_key = 'pending'").await, 1);
+}
+
+#[tokio::test]
+async fn key_of_once_that_looks_like_a_hash_is_found_by_its_text() {
+    let (store, sql) = migrated().await;
+    // `once` stores the hash of this key, whereas a request's record has the key itself.
+    let (key, hash) = ("sha256:9f86d0", Key::hash_of("sha256:9f86d0"));
+    let hash_of_hash = Key::hash_of(hash.as_str());
+    for (scope, stored) in [
+        ("[once] images", hash.as_str()),
+        ("[once] images", hash_of_hash.as_str()),
+        ("acc-1", key),
+        ("acc-2", hash.as_str()),
+    ] {
+        complete(&sql, &format!("'{scope}', '{stored}', sha256('')")).await;
+    }
+    let listed = succeed(&store, &["records", "list", "--key", key]);
+    assert!(listed.lines().count() == 3 && listed.contains("acc-1") && listed.contains(hash.as_str()), "{listed}");
+    assert!(!listed.contains("acc-2"), "{listed}");
+    for text in [key, hash.as_str()] {
+        assert!(
+            succeed(&store, &["records", "show", "--scope", "[once] images", "--key", text]).contains(hash.as_str())
+        );
+    }
+    succeed(&store, &["records", "purge", "--scope", "[once] images", "--key", key, "--yes"]);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 3);
+    assert!(succeed(&store, &["records", "audit", "--json", "--key", key]).contains(hash.as_str()));
+}
+
+#[test]
+fn empty_key_is_not_taken_for_free_text() {
+    for scope in [&[][..], &["--scope", "acc-1"]] {
+        let output = run(&[&["records", "purge", "--key", "", "--store", "memory:"], scope].concat());
+        assert_failure(&output, EXIT_USAGE, &["no record has an empty key"]);
+    }
 }
 
 #[tokio::test]
@@ -154,10 +274,9 @@ pub(super) async fn migrated() -> (String, Sql) {
 
 #[tokio::test]
 async fn claim_with_a_lease_is_protected_until_its_deadline() {
-    let ((store, sql), destination) = (migrated().await, postgres_url().await);
+    let (store, sql) = migrated().await;
     let (id, _) = lease(&sql, "order-1").await;
     let is_listed_as = |state| succeed(&store, &["records", "list", "--state", state]).contains("order-1");
-    let copy = || run(&["copy", "--from", &store, "--to", &destination]);
 
     succeed(&store, &["sweep"]);
     assert_eq!((is_listed_as("processing"), is_listed_as("unknown")), (true, false));
@@ -165,14 +284,10 @@ async fn claim_with_a_lease_is_protected_until_its_deadline() {
     for command in [&["records", "purge", &id, "--yes"][..], &["records", "resolve", &id, "--as", "failed"]] {
         assert_eq!(run(&[command, &["--store", &store]].concat()).status.code(), Some(1), "{command:?}");
     }
-    assert_failure(&copy(), 1, &["holds a lease"]);
 
     sql.execute(END_LEASES).await;
     assert_eq!((is_listed_as("processing"), is_listed_as("unknown")), (false, true));
-    assert!(copy().status.success());
-    let copied = format!("{} WHERE result = 'unknown'", lease_call("default", "order-1"));
-    assert_eq!(Sql::connect(&destination).await.count(&copied).await, 1);
-    succeed(&destination, &["records", "purge", &id, "--yes"]);
+    succeed(&store, &["records", "purge", &id, "--yes"]);
 }
 
 #[tokio::test]
@@ -220,7 +335,7 @@ async fn key_that_is_free_text_is_found_as_it_was_sent() {
         assert!(succeed(&store, &["records", "show", "--scope", "acc-1", "--key", key]).contains(&stored));
         assert_eq!(succeed(&store, &["records", "list", "--key", key]).matches(&stored).count(), 2);
         assert_failure(
-            &run(&["records", "purge", "--key", key, "--yes", "--store", &store]),
+            &run(&["records", "resolve", "--as", "failed", "--key", key, "--yes", "--store", &store]),
             EXIT_USAGE,
             &["select a scope too"],
         );

@@ -119,7 +119,7 @@ pub(crate) async fn apply(
         if actual != *expected {
             return Ok(Plan::Return(false));
         }
-        let write = put.as_ref().map_or(Write::delete(Purpose::Takeover), |FullRecord { record, response, .. }| {
+        let write = put.as_ref().map_or(Write::delete(Purpose::Takeover), |FullRecord { record, response }| {
             let purpose = if actual == Expected::Absent { Purpose::Import } else { Purpose::Takeover };
             Write::put(purpose, record.clone(), response.as_deref())
         });

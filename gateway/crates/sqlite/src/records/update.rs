@@ -44,7 +44,7 @@ pub(crate) fn apply(
     Ok(true)
 }
 
-fn insert_oldest(connection: &Connection, FullRecord { record, response, .. }: &FullRecord) -> Result<(), Error> {
+fn insert_oldest(connection: &Connection, FullRecord { record, response }: &FullRecord) -> Result<(), Error> {
     let mut select = connection.prepare_cached("SELECT ifnull(min(seq), 0) - 1 FROM records")?;
     let seq = select.query_row([], |row| row.get(0))?;
     row::insert(connection, Some(seq), record)?;

@@ -133,7 +133,7 @@ impl Table {
         let record = Record::clone(&self.records.get(&id)?.record);
         let lease_expiry = self.owners.get(&record.owner).copied();
         let owner_alive = self.is_alive(record.owner, now);
-        Some(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now, first_token: None })
+        Some(RecordSnapshot { record, response: None, owner_alive, lease_expiry, now, is_resumable: false })
     }
 
     /// Returns a record with its response.

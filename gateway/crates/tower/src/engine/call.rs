@@ -106,6 +106,8 @@ pub struct Classified {
     /// Whether the response is a success, or the handler declared its `class` explicitly. If an earlier attempt left
     /// the outcome unknown, the record stays `unknown` unless this is true.
     pub conclusive: bool,
+    /// Whether the upstream uses oncekey too, and has rejected the request with the problem `in-progress`.
+    pub is_in_progress: bool,
 }
 
 /// The reason why an attempt has no response.

@@ -64,7 +64,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         // repeat, because writing `Fail` stops it from committing. Any other attempt may have taken effect.
         Err(Failure::Lost(..)) if is_transactional => Event::Fail,
         Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
-        Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
+        Ok(Classified { response, class, conclusive, .. }) => match (class, response.status.as_u16()) {
             // The application reported a success, so it should have completed the record itself. If it has not, the
             // outcome is unknown, because the application may have written outside the transaction. If it has, the
             // store rejects this event.
@@ -91,6 +91,9 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     // If an earlier attempt may have taken effect, keep the record `unknown`, unless this response is a success or
     // declares its outcome. A failure of this attempt says nothing about the earlier one (protocol rule E14).
     let event = match (claim.earlier_cause, shown) {
+        // Do not count an attempt that the upstream has turned away because it still holds the earlier one's claim.
+        // Retries would otherwise exhaust `max_attempts` before that claim expires, and the order would never finish.
+        (Some(cause), _) if responded.is_some_and(|responded| responded.is_in_progress) => Event::Revert(cause),
         (None, _) | (_, Event::MarkUnknown(_)) => shown,
         _ if is_conclusive => shown,
         (Some(cause), _) if was_sent => Event::MarkUnknown(cause),
@@ -103,8 +106,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         // Do not deliver a success that was not committed. Only an operator can resolve the record (protocol rule X5).
         (Event::MarkUnknown(Cause::NotCommitted), _) => Replies::shared(Reply::Unknown { recoverable: false }),
         (Event::MarkUnknown(_) | Event::Revert(_), _) => {
-            // An attempt that was never sent is not counted.
-            let attempts = if was_sent { claim.number } else { claim.number - 1 };
+            let attempts = if matches!(event, Event::Revert(_)) { claim.number - 1 } else { claim.number };
             let reply = Reply::Unknown { recoverable: policy.can_recover(attempts, claim.age) };
             Replies { reply, original: responded.map(|_| Unknown), is_shared: true }
         }
@@ -203,6 +205,8 @@ mod tests {
         PastRetryWindow,
         /// The body or the trailers report an error.
         ErrorInBody,
+        /// The upstream sends oncekey's own `in-progress`.
+        InProgress,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
         Takeover,
         /// The record that a fenced write finds has this attempt's token, instead of a successor's.
@@ -236,6 +240,7 @@ mod tests {
                     .into(),
                 class: policy.recording.classify(status, false),
                 conclusive: status.is_success() && !given.contains(&Given::ErrorInBody),
+                is_in_progress: given.contains(&Given::InProgress),
             }),
         };
         let settlement = settle(&policy, claim, result.as_ref());
@@ -273,6 +278,9 @@ mod tests {
             (401, &[Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
             (TIMEOUT, &[Takeover, LastAttempt], "MarkUnknown(Timeout); unknown; unknown"),
             (NOT_SENT, &[Takeover, LastAttempt], "Revert(OwnerLost); recoverable; recoverable"),
+            (503, &[Takeover, LastAttempt, InProgress], "Revert(OwnerLost); original; recoverable"),
+            (409, &[Takeover, PastRetryWindow, InProgress], "Revert(OwnerLost); original; unknown"),
+            (429, &[InProgress], "Fail; original; failure"),
             (TIMEOUT, &[Takeover, PastRetryWindow], "MarkUnknown(Timeout); unknown; unknown"),
             // A transaction that has not committed has had no effect.
             (201, &[Transactional], "MarkUnknown(NotCommitted); unknown; unknown"),

@@ -140,8 +140,8 @@ pub(crate) fn problem_response(
 ) -> Response<ResponseBody> {
     // gRPC has no 202, so report an operation in progress as an error.
     let mut format = options.format().clone();
-    if format.in_progress == StatusCode::ACCEPTED {
-        format.in_progress = StatusCode::SERVICE_UNAVAILABLE;
+    if format.in_progress == Some(StatusCode::ACCEPTED) {
+        format.in_progress = Some(StatusCode::SERVICE_UNAVAILABLE);
     }
     let options = ResponseOptions::new(format, options.headers().clone());
     let (mut head, body) = response::problem_response(problem, &options, Some(retry_after)).into_parts();

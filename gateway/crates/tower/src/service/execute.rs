@@ -15,6 +15,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, re
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use oncekey_core::policy::{RecordingPolicy, ResponseClass};
+use oncekey_core::problem::{Code, PROBLEM};
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
 use oncekey_core::{Fingerprint, Identity, Recipe, TraceContext};
 use oncekey_store::redirect::moves_request;
@@ -126,11 +127,12 @@ impl<S: InnerService> Executor<S> {
         let (mut head, body) = response.await.map_err(|error| failure(&*error.into()))?.into_parts();
         strip_hop_by_hop(&mut head.headers);
         let declared = declared_class(&head, &route, &identity);
+        let is_in_progress = head.headers.get(PROBLEM).is_some_and(|code| code == Code::InProgress.as_str());
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
         let is_redirect = moves_request(head.status) && route.policy.recording.listed_class(head.status).is_none();
         let redirected = is_redirect.then(|| Box::new(sent.with_upstream_host(head.extensions.remove())));
-        Ok((ResponseHead { head, redirected, declared, trace, route, identity, request_digest }, body))
+        Ok((ResponseHead { head, redirected, declared, is_in_progress, trace, route, identity, request_digest }, body))
     }
 }
 
@@ -193,6 +195,8 @@ struct ResponseHead {
     redirected: Option<Box<SentRequest>>,
     /// The result of [`declared_class`].
     declared: Option<ResponseClass>,
+    /// Whether the response had the header `Oncekey-Problem: in-progress`.
+    is_in_progress: bool,
     /// The trace context of the execution, if the inner service provided one.
     trace: Option<TraceContext>,
     route: MatchedRoute,
@@ -399,7 +403,12 @@ impl ResponseHead {
             |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
         let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
         let conclusive = (is_success && class_in_body.is_none()) || self.has_declared_outcome();
-        Classified { response: Arc::new(response), class, conclusive }
+        Classified {
+            response: Arc::new(response),
+            class,
+            conclusive,
+            is_in_progress: self.is_in_progress && !conclusive,
+        }
     }
 
     fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {

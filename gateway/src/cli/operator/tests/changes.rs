@@ -102,7 +102,7 @@ async fn older_than_uses_claim_time() {
     let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     fixture.clock.advance(Duration::from_mins(10));
     let recent = insert_record(&fixture, "acc-1", "k-2", samples::completed("created")).await;
-    records(&fixture, "purge --older-than 5m --yes").await;
+    records(&fixture, "purge --scope acc-1 --older-than 5m --yes").await;
     assert_eq!((state(&fixture, old).await, state(&fixture, recent).await), (None, Some(State::Completed)));
 }
 
@@ -212,7 +212,7 @@ async fn concurrently_changed_record_is_skipped() {
         fixture.store.resolve(resolved, Resolution::Failed).await.unwrap();
         gate.open();
     };
-    let (output, ()) = tokio::join!(records(&fixture, "purge --state unknown --yes"), concurrent_resolve);
+    let (output, ()) = tokio::join!(records(&fixture, "purge --scope acc-1 --state unknown --yes"), concurrent_resolve);
     assert_eq!(output.stdout, format!("{purged}\n"));
     let expected = format!(
         "{resolved} has changed since it was read.\n\

@@ -133,6 +133,26 @@ async fn show_by_key_scans_only_for_ids_that_it_cannot_compute() {
 }
 
 #[tokio::test]
+async fn show_by_key_scans_if_a_caller_can_have_a_record_on_a_variable_path() {
+    let by_path = "path = '/carts/{id}'\nscope_by_path = true\nscope = ['header:X-Partner-Id']";
+    let webhook = "path = '/hooks'\nprofile = 'webhook'\nkey_from = ['json:/id']";
+    let static_webhook = format!("{webhook}\nscope = ['static:stripe']");
+    for (route, option, scans) in [
+        (by_path, "", 1),
+        (by_path, " --scope-source header:X-Account-Id", 0),
+        (webhook, "", 0),
+        (&static_webhook, "", 0),
+    ] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("[[route]]\nscope = ['header:X-Account-Id']\n[[route]]\n{route}")).unwrap();
+        let (fixture, store) = faulty_fixture();
+        insert_record(&fixture, "acc-1", "k-1", samples::failed()).await;
+        records(&fixture, &format!("show --scope acc-1 --key k-1 --config {}{option}", file.path().display())).await;
+        assert_eq!(store.calls(Op::List), scans, "{route}{option}");
+    }
+}
+
+#[tokio::test]
 async fn expired_record_is_not_shown() {
     let fixture = fixture();
     let id = insert_record(&fixture, "acc-1", "k-1", samples::failed()).await;

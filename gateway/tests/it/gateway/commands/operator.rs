@@ -47,6 +47,8 @@ scenarios! {
     chromium_bulk_change_spares_what_the_list_added_by_itself: "bulkChangeAfterPoll",
     chromium_bulk_change_spares_what_a_reload_after_a_change_added: "bulkChangeAfterChange",
     chromium_bulk_change_needs_one_scope_source: "bulkChangeOfTwoSources",
+    chromium_bulk_purge_needs_a_scope: "bulkPurgeNeedsScope",
+    chromium_attention_table_tells_two_sources_apart: "attentionNamesSources",
     chromium_rows_and_dialogs_name_the_only_scope_source: "dialogsNameSource",
     chromium_first_answer_to_a_failed_search_is_not_after_it: "searchDuringOutage",
     chromium_shared_link_survives_escape_at_the_sign_in: "escapeAtSignIn",
@@ -95,6 +97,15 @@ async fn chromium_finds_and_purges_a_key_that_is_free_text() {
     let settings = format!("{SETTINGS}[[route]]\npath = '/orders'\nkey_from = ['json:/invoice']\n");
     let gateway = Gateway::start_with_env(&TOKENS, &upstream.url(), &settings).await;
     assert_succeeds(start_browser(&gateway, "freeTextKey")).await;
+}
+
+#[tokio::test]
+#[ignore = "needs Chromium"]
+async fn chromium_finds_both_sources_if_one_has_a_variable_path() {
+    let upstream = CountingUpstream::start().await;
+    let by_path = "[[route]]\npath = '/carts/{id}'\nscope = ['header:X-Account-Id']\nscope_by_path = true\n";
+    let gateway = Gateway::start_with_env(&TOKENS, &upstream.url(), &format!("{SETTINGS}[[route]]\n{by_path}")).await;
+    assert_succeeds(start_browser(&gateway, "searchFindsBothSources")).await;
 }
 
 #[tokio::test]

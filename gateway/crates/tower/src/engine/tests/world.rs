@@ -307,7 +307,7 @@ fn settle_attempt(route: &Route, attempt: Attempt, ending: Ending) -> (Granted, 
         Ending::Status(status) => {
             let response = Response { status, body: attempt.token }.recorded();
             let class = route.policy.recording.classify(response.status, false);
-            Ok(Classified { class, conclusive: response.status.is_success(), response })
+            Ok(Classified { class, conclusive: response.status.is_success(), is_in_progress: false, response })
         }
     };
     let granted = Granted {

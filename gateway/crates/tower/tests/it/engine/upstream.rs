@@ -145,7 +145,8 @@ impl Upstream {
         self.attempts.lock().push(attempt.number);
         let response = samples::with_body(format!("run {number}").into());
         let respond = |response, class, stream| {
-            let classified = Classified { response, class, conclusive: class == ResponseClass::Completed };
+            let classified =
+                Classified { response, class, conclusive: class == ResponseClass::Completed, is_in_progress: false };
             Ok(AttemptResponse { original: original(number).into(), classified, stream })
         };
         gate.pass().await;

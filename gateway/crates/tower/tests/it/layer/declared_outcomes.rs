@@ -162,3 +162,54 @@ async fn hold_or_exhausted_attempts_omit_retry_after() {
         assert_eq!(harness.runs(), 1);
     }
 }
+
+/// Loses the first attempt, rejects the next ten with `status` and the problem `code`, and then responds with 201.
+fn crashed_upstream(status: u16, code: &'static str) -> Upstream {
+    Upstream::new(move |number| async move {
+        let rejection = Response::builder().status(status).header("Oncekey-Problem", code).header("Retry-After", "1");
+        match number {
+            0 => Err("reset".into()),
+            1..=10 => Ok(rejection.body(full("rejected")).unwrap()),
+            _ => Ok(created("resumed")),
+        }
+    })
+}
+
+fn retry_twice(policy: &mut Policy) {
+    policy.on_unknown = OnUnknown::Retry;
+    policy.max_attempts = 3;
+}
+
+#[tokio::test(start_paused = true)]
+async fn upstreams_in_progress_does_not_count_as_an_attempt() {
+    for status in [409, 423, 425, 503] {
+        let harness = Setup::with_policy(retry_twice).start(crashed_upstream(status, "in-progress")).await;
+        assert_eq!(problem(&harness.send(order("k")).await), Some("outcome-unknown"));
+        for _ in 0..10 {
+            let response = harness.send(order("k")).await;
+            assert_eq!((response.status().as_u16(), problem(&response)), (status, None));
+        }
+        assert_eq!(harness.send(order("k")).await.status(), 201);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_responses_of_the_upstream_count_as_attempts() {
+    for (status, code, runs) in [(503, "overloaded", 3), (202, "in-progress", 2)] {
+        let harness = Setup::with_policy(retry_twice).start(crashed_upstream(status, code)).await;
+        for _ in 0..5 {
+            harness.send(order("k")).await;
+        }
+        assert_eq!(harness.runs(), runs, "{code}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_window_ends_the_attempts_that_do_not_count() {
+    let harness = Setup::with_policy(retry_twice).start(crashed_upstream(503, "in-progress")).await;
+    for _ in 0..5 {
+        harness.send(order("k")).await;
+    }
+    harness.clock.advance(Policy::default().retry_window);
+    assert_eq!((problem(&harness.send(order("k")).await), harness.runs()), (Some("outcome-unknown"), 5));
+}

@@ -193,7 +193,7 @@ async fn webhook_is_never_acknowledged_early() {
         assert_eq!((response.status().as_u16(), problem(&response)), (503, Some("in-progress")));
     }
     let mut format = ProblemFormat::new(Profile::Webhook);
-    format.in_progress = http::StatusCode::ACCEPTED;
+    format.in_progress = Some(http::StatusCode::ACCEPTED);
     let route = webhook().response_options(ResponseOptions::new(format, http::HeaderMap::new()));
     assert_matches!(Routes::new(vec![route]), Err(RouteError::EarlyAcknowledgement(..)));
 }

@@ -34,7 +34,7 @@ async fn in_progress_is_a_202_by_default_only_if_it_can_be_polled() {
     let options = |format| ResponseOptions::new(format, HeaderMap::new());
     let with_profile = |profile| options(ProblemFormat::new(profile));
     let with_type_base = options(with!(ProblemFormat::default(), type_base = "/problems/".to_owned()));
-    let with_503 = options(with!(ProblemFormat::default(), in_progress = StatusCode::SERVICE_UNAVAILABLE));
+    let with_503 = options(with!(ProblemFormat::default(), in_progress = Some(StatusCode::SERVICE_UNAVAILABLE)));
     // Each route, its status, and its status with a `response_timeout`.
     for (route, status, slow_status) in [
         (orders(), 503, 202),
@@ -59,7 +59,8 @@ async fn route_overrides_in_progress_status() {
     for profile in [Profile::Default, Profile::Ietf, Profile::Stripe] {
         for status in [202, 409, 423, 425, 503] {
             let in_progress = StatusCode::from_u16(status).unwrap();
-            let response = duplicate(with_format(with!(ProblemFormat::new(profile), in_progress = in_progress))).await;
+            let response =
+                duplicate(with_format(with!(ProblemFormat::new(profile), in_progress = Some(in_progress)))).await;
             assert_eq!((response.status().as_u16(), problem(&response)), (status, Some("in-progress")));
             assert_eq!(header_values(&response, "Retry-After"), ["2"]);
             let media_type = if status == 202 { "application/json" } else { "application/problem+json" };

@@ -139,7 +139,7 @@ async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt
     if !responds {
         return Err(Failure::Lost(Cause::ConnectionLost, String::new()));
     }
-    let classified = Classified { response, class, conclusive: status.is_success() };
+    let classified = Classified { response, class, conclusive: status.is_success(), is_in_progress: false };
     Ok(AttemptResponse { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
 }
 
