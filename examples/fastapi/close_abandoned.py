@@ -31,11 +31,11 @@ async def close_abandoned_checkouts() -> None:
 
 async def end_payment(db: Db, operation: oncekey.UnknownOperation) -> tuple[int, dict[str, str]]:
     # Find this checkout's payment by its operation ID. A client that reuses an expired key gets the same ID again, so
-    # raise if the row could belong to an earlier checkout: if there are several rows, or if the row is older than the
-    # last attempt and has a result from Stripe. We would otherwise report or cancel the wrong payment.
+    # raise if the row could belong to an earlier checkout: if there are several rows, or if the last attempt has not
+    # marked the row and it has a result from Stripe. We would otherwise report or cancel the wrong payment.
     async with db.begin():
         payment = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation.id)))).one_or_none()
-    if payment and payment.created_at < operation.started_at and (payment.intent_id or payment.status != "pending"):
+    if payment and payment.attempted_at < operation.started_at and (payment.intent_id or payment.status != "pending"):
         raise LookupError(f"payment {payment.payment_id} may be from an earlier use of the key")
 
     if payment and payment.order_id:  # The webhook has placed the order.

@@ -21,8 +21,8 @@ async def complete_paid_orders() -> None:
         async with new_session() as db:
             payments = (await db.scalars(select(PaymentRow).filter_by(operation_id=str(operation.id)))).all()
         # A client that reuses an expired key gets the same operation ID again. Skip an operation that has several
-        # payments, or whose payment is older than its last attempt, or we could report an earlier checkout's order.
-        if len(payments) == 1 and payments[0].order_id and payments[0].created_at >= operation.started_at:
+        # payments, or whose last attempt has not marked its payment, or we could report an earlier checkout's order.
+        if len(payments) == 1 and payments[0].order_id and payments[0].attempted_at >= operation.started_at:
             body = {"payment_id": str(payments[0].payment_id), "order_id": payments[0].order_id}
             await oncekey.aresolve(engine, operation, "completed", status=201, body=body, reason="the order is placed")
 

@@ -45,7 +45,8 @@ class PaymentRow(Base):
     payment_id: Mapped[UUID] = mapped_column(primary_key=True)
     account_id: Mapped[str] = mapped_column(Text)
     operation_id: Mapped[str] = mapped_column(Text)  # Not unique, because a client can reuse an expired key.
-    created_at: Mapped[datetime] = mapped_column(DateTime(timezone=True), server_default=func.now())
+    # Each attempt updates this time, which tells its payment from that of an earlier checkout with the same key.
+    attempted_at: Mapped[datetime] = mapped_column(DateTime(timezone=True), server_default=func.now())
     sku: Mapped[str] = mapped_column(Text)
     cents: Mapped[int]
     status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid`, `declined` or `cancelled`.

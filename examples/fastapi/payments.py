@@ -10,7 +10,7 @@ from uuid import UUID, uuid4
 import stripe
 from fastapi import APIRouter, Depends, Header, HTTPException, Request, Response
 from pydantic import BaseModel, Field
-from sqlalchemy import select, update
+from sqlalchemy import func, select, update
 
 import oncekey
 from database import Db, OrderRow, PaymentRow
@@ -43,7 +43,7 @@ async def pay(payment: NewPayment, account_id: Account, db: Db, response: Respon
     payment_id, cents, method = await operation.astep("save", db, save_payment, payment, account_id)
 
     # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
-    if await read_status(db, payment_id) != "paid":
+    if await note_attempt(db, payment_id) != "paid":
         intent = await charge(db, payment_id, cents, method, operation.derive_key("charge"))
         if intent.status != "succeeded":
             # The customer or the bank has yet to act. The webhook will place the order.
@@ -128,6 +128,13 @@ async def find_payment(payment_id: UUID, account_id: Account, db: Db) -> dict[st
         if intent.status == "requires_action":
             return {"status": "requires_action", "client_secret": intent.client_secret}
     return {"status": row.status, "order_id": row.order_id}
+
+
+async def note_attempt(db: Db, payment_id: UUID) -> str | None:
+    """Marks the payment as this attempt's, for the periodic tasks. Returns its status."""
+    stamp = update(PaymentRow).filter_by(payment_id=payment_id).values(attempted_at=func.now())
+    async with db.begin():
+        return await db.scalar(stamp.returning(PaymentRow.status))
 
 
 async def read_status(db: Db, payment_id: UUID) -> str | None:

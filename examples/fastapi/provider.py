@@ -54,7 +54,7 @@ async def create_payment_intent(request: Request, idempotency_key: Annotated[str
         return JSONResponse({"error": error}, 400)
     if is_new and body.get("status") == "succeeded":
         await send_webhook(request.state.client, "payment_intent.succeeded", body)
-    return JSONResponse(body, status)
+    return JSONResponse(body, status, {} if is_new else {"Idempotent-Replayed": "true"})
 
 
 @app.get("/v1/payment_intents")

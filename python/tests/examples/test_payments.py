@@ -490,7 +490,7 @@ def close_abandoned_checkouts(server: Server, provider: Provider, *, waits: bool
 def test_tasks_leave_a_reused_key_to_an_operator(payment: Payment, has_saved_again: bool) -> None:
     database = payment.server.database
     payment.assert_paid_once(payment.post())
-    database.execute("UPDATE payments SET created_at = now() - interval '25 hours' WHERE sku = %s", payment.key)
+    database.execute("UPDATE payments SET attempted_at = now() - interval '25 hours' WHERE sku = %s", payment.key)
     payment.provider.failure = stripe_error(503)
     assert problem(payment.retry_after("48 hours")) == (503, None)
     payment.provider.failure = None
@@ -521,8 +521,10 @@ def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: 
     waiting = abandon("pm_card_authenticationRequired", "24 hours")
     recent = abandon("pm_card_authenticationRequired", "23 hours 1 minute")
 
-    # An earlier attempt has saved this one.
-    server.database.execute("UPDATE payments SET created_at = now() - interval '25 hours' WHERE sku = %s", waiting.key)
+    # An earlier attempt has saved this one, and the last one has crashed before it could mark the row.
+    server.database.execute(
+        "UPDATE payments SET attempted_at = now() - interval '25 hours' WHERE sku = %s", waiting.key
+    )
     close_abandoned_checkouts(server, provider)
 
     ordered.assert_paid_once(ordered.post())
@@ -559,6 +561,24 @@ def test_task_completes_only_checkouts_whose_order_is_placed(payment: Payment) -
         each.server.database.wait_for_record(each.key, "unknown")
     complete_paid_orders(payment.server)
     assert [each.server.database.record(each.key) for each in (payment, unpaid)] == ["completed", "unknown"]
+    payment.assert_paid_once(payment.post())
+
+
+@pytest.mark.parametrize("task", ["complete_paid", "close_abandoned"])
+def test_tasks_complete_a_retried_checkout_whose_webhook_has_placed_the_order(payment: Payment, task: str) -> None:
+    payment.lose_webhooks()
+    for _ in range(2):
+        with payment.provider.interrupt() as wait_for_call:
+            request = in_background(payment.post)
+            wait_for_call()
+        assert request.result().status_code == 503
+        payment.server.database.wait_for_record(payment.key, "unknown")
+    assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
+    if task == "complete_paid":
+        complete_paid_orders(payment.server)
+    else:
+        close_abandoned_checkouts(payment.server, payment.provider, waits=False)
+    assert payment.server.database.record(payment.key) == "completed"
     payment.assert_paid_once(payment.post())
 
 

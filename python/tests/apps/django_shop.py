@@ -1,4 +1,4 @@
-"""The Django example of a hosted checkout, with a route that names its worker."""
+"""A Django example whose package is `shop`, with a route that names its worker."""
 
 import os
 
