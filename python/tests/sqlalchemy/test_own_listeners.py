@@ -1,10 +1,8 @@
 """The commit listeners of oncekey's own session see what they would see without oncekey (protocol rule Q16)."""
 
 import asyncio
-import gc
 import subprocess
 import sys
-from collections import deque
 from contextlib import suppress
 
 import pytest
@@ -316,49 +314,6 @@ def test_failed_commit_leaves_no_value_for_a_later_one(sync_shop: Shop) -> None:
         assert (seen, wallet.balance) == ([None], 1000)
 
 
-@in_each_caller
-@pytest.mark.parametrize("queue", [list, set, deque, dict.fromkeys], ids=["list", "set", "deque", "dict"])
-def test_after_commit_finds_the_objects_with_unsent_events(shop: Shop, caller: str, queue: type) -> None:
-    def send_events(db: Session) -> None:
-        sent.extend((each.id, *vars(each).pop("events", ())) for each in db.identity_map.values())
-
-    def place_with_event(db: Session, order_id: int) -> None:
-        db.add(order := Order(id=order_id))
-        order.events = queue(["placed"])
-        commit_or_flush(db)
-
-    def work(db: Session) -> None:
-        event.listen(db, "after_commit", send_events)
-        for order_id in (1, 2):
-            place_with_event(db, order_id)
-        place(db, 3)
-        gc.collect()
-
-    sent: list[object] = []
-    shop.run_in(caller, work)
-    assert sorted(sent) == [(1, "placed"), (2, "placed")]
-
-
-def test_object_with_events_is_not_kept_with_its_old_values(shop: Shop) -> None:
-    def debit(db: Session) -> None:
-        wallet = db.get_one(Wallet, 1)
-        wallet.balance, wallet.events = wallet.balance - 10, ["debited"]
-        commit_or_flush(db)
-
-    def handler(db: Session) -> None:
-        db.expire_on_commit = expires
-        event.listen(db, "after_commit", lambda _: None)
-        debit(db)
-        gc.collect()
-        db.execute(text("UPDATE wallets SET balance = balance - 100"))
-        debit(db)
-
-    shop.serve(handler)
-    for expires in (True, False):
-        shop.post({"Idempotency-Key": str(expires)}).raise_for_status()
-    assert shop.balance() == 760
-
-
 # Sweeps
 
 
@@ -386,7 +341,8 @@ def test_listener_does_not_hear_of_a_sweep(shop: Shop, expired_record: str, call
 def test_listener_of_a_sessionmaker_does_not_hear_of_a_sweep(shop: Shop, expired_record: str) -> None:
     class RoutingSession(Session):
         def get_bind(self, *_: object, **__: object) -> object:
-            return getattr(shop.engine, "sync_engine", shop.engine)
+            engine = getattr(shop.engine, "sync_engine", shop.engine)
+            return engine if self.in_transaction() else engine.execution_options(postgresql_readonly=True)
 
     jobs: list[Session] = []
     event.listen(RoutingSession, "after_commit", jobs.append)

@@ -2,7 +2,7 @@
 
 A snapshot keeps an object alive only if another object refers to it, and a copy could not replace it. Each object would
 otherwise stay in its session's identity map, which every commit goes through, and a loop of commits would take
-quadratic time. The exception is an object with a queue of its own, for which a listener may search that identity map.
+quadratic time. A later query would also return that object with its old values.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -17,7 +17,7 @@ from sqlalchemy.orm import InstanceState, Session, SessionTransaction, make_tran
 from sqlalchemy.orm.attributes import instance_state, set_committed_value
 
 from oncekey._drivers.sqlalchemy.objects import loaded_columns, loaded_relationships
-from oncekey._drivers.sqlalchemy.queues import queue_length
+from oncekey._drivers.sqlalchemy.unmapped import UnmappedAttributes, has_own_queue
 
 
 class _Row:
@@ -28,6 +28,7 @@ class _Row:
         self._mapper, self._primary_key = state.mapper, state.identity or ()
         self.original = ref(instance)
         self.stand_in: object = None  # The original if the row keeps it alive, or else its copy.
+        self.has_own_queue = False
         # The columns and the relationships in each snapshot, by its number. The latter hold rows instead of objects.
         self.values: dict[int, tuple[dict[str, object], dict[str, object]]] = {}
 
@@ -36,11 +37,17 @@ class _Row:
         if (original := self.original()) is not None:
             return original
         if self.stand_in is None:
-            self.stand_in = self._mapper.class_manager.new_instance()
-            for column, value in zip(self._mapper.primary_key, self._primary_key, strict=True):
-                set_committed_value(self.stand_in, self._mapper.get_property_by_column(column).key, value)
-            make_transient_to_detached(self.stand_in)
+            self.stand_in = self.new_copy()
         return self.stand_in
+
+    def new_copy(self, identity_token: object = None) -> object:
+        """Returns a detached object that has only the row's primary key."""
+        copy = self._mapper.class_manager.new_instance()
+        for column, value in zip(self._mapper.primary_key, self._primary_key, strict=True):
+            set_committed_value(copy, self._mapper.get_property_by_column(column).key, value)
+        instance_state(copy).identity_token = identity_token
+        make_transient_to_detached(copy)
+        return copy
 
 
 class _Snapshots:
@@ -63,25 +70,25 @@ class _Snapshots:
         for instance in instances:
             columns, relationships = loaded_columns(instance), loaded_relationships(instance)
             if columns or relationships:
-                row = self._row_of(instance)
+                row = self.row_of(instance)
                 row.values[number] = columns, _map_related(self._row_of_related, relationships)
                 rows.append(ref(row))
         self.taken.append(rows)
         self._changed = {}
 
-    def _row_of(self, instance: object) -> _Row:
+    def row_of(self, instance: object) -> _Row:
         state = instance_state(instance)
         if (row := self._by_object.get(state)) is None:
             # Continue the row of a dropped object that was loaded again, or its copy would miss the later changes.
             row = self._related.get(state.identity_key) if self._related else None
-            if row is None or row.original() is not None:
+            if row is None or row.original() is not None or row.has_own_queue:
                 row = _Row(instance)
             row.original = ref(instance)
             self._by_object[state] = row
         return row
 
     def _row_of_related(self, instance: object) -> _Row:
-        row = self._related[instance_state(instance).identity_key] = self._row_of(instance)
+        row = self._related[instance_state(instance).identity_key] = self.row_of(instance)
         if not _can_be_copied(instance):
             row.stand_in = instance
         return row
@@ -114,12 +121,6 @@ def _can_be_copied(instance: object) -> bool:
     values = {name: value for name, value in vars(instance).items() if value is not state}
     is_mapped = values.keys() <= state.manager.keys()
     return state.persistent and is_mapped and not any(isinstance(value, MutableBase) for value in values.values())
-
-
-def _has_own_queue(instance: object) -> bool:
-    """Returns whether an attribute that is not mapped holds items, as an aggregate's list of unsent events does."""
-    mapped = instance_state(instance).manager
-    return any(queue_length(value) for name, value in vars(instance).items() if name not in mapped)
 
 
 def _map_related(function: Callable[[Any], object], relationships: dict[str, object]) -> dict[str, object]:
@@ -189,16 +190,28 @@ class ExpiredValues:
         self._next_to_lend = 0
         self._lent: dict[InstanceState[Any], set[str]] = {}
         self._wholly_expired: set[InstanceState[Any]] = set()
-        self._with_queues: list[object] = []
+        # Each object that has had a queue of its own, with the number of the first snapshot that found the queue.
+        self._with_queues: list[tuple[int, _Row, UnmappedAttributes]] = []
 
     def note_commit(self, session: Session) -> None:
-        """Keeps the values that `session` is about to expire, and the objects that have queued work."""
-        self._first.setdefault(session.get_nested_transaction(), len(self._snapshots.taken))
-        instances = session.identity_map.values()
+        """Keeps the values that `session` is about to expire, and the events that wait on its objects."""
+        number, instances = len(self._snapshots.taken), session.identity_map.values()
+        self._first.setdefault(session.get_nested_transaction(), number)
         self._snapshots.take(instances)
-        # The identity map refers to its objects weakly, so it would lose these when the handler returns. Keep them only
-        # because they expire now. With its old values, such an object could overwrite a later write.
-        self._with_queues = list(filter(_has_own_queue, instances))
+        for instance in filter(has_own_queue, instances):
+            if not (row := self._snapshots.row_of(instance)).has_own_queue:
+                row.has_own_queue = True
+                self._with_queues.append((number, row, UnmappedAttributes(instance)))
+
+    def _add_copies_with_queues(self, session: Session) -> None:
+        """Puts a copy of each dropped object with a queue into the identity map, where listeners look for events."""
+        for _, row, attributes in self._with_queues:
+            if row.original() is None:
+                # Give the copy an identity of its own, because the session may have loaded the same row again. Do not
+                # call `Session.add`, whose listeners could need a query, which is no longer possible.
+                row.stand_in = row.new_copy(identity_token=object())
+                attributes.copy_to(row.stand_in)
+                session.identity_map.add(instance_state(row.stand_in))
 
     def note_flush(self, session: Session) -> None:
         self._snapshots.note_flush(session)
@@ -206,6 +219,8 @@ class ExpiredValues:
     def lend(self, session: Session) -> None:
         """Gives each expired attribute its last value. Call it before the listeners hear of a commit or a release."""
         savepoint = session.get_nested_transaction()
+        if savepoint is None:
+            self._add_copies_with_queues(session)
         # Lend each snapshot to only one savepoint's release, or a loop of savepoints would take quadratic time.
         numbers = range(0 if savepoint is None else self._next_to_lend, len(self._snapshots.taken))
         self._next_to_lend = numbers.stop
@@ -232,3 +247,6 @@ class ExpiredValues:
         if transaction in self._first:
             del self._snapshots.taken[self._first.pop(transaction) :]
             self._next_to_lend = min(self._next_to_lend, len(self._snapshots.taken))
+            while self._with_queues and self._with_queues[-1][0] >= len(self._snapshots.taken):
+                _, row, _ = self._with_queues.pop()
+                row.has_own_queue = False
