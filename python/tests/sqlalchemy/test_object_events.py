@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import pytest
 from sqlalchemy import event, text
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, object_session
 
 from oncekey.sqlalchemy import commit_or_flush
 from tests.support.sessions import Order, Shop, Wallet, Work, in_each_caller_and_control
@@ -126,3 +126,50 @@ def test_cached_list_of_objects_keeps_none_in_the_session(shop: Shop, caller: st
         assert len(db.identity_map) == 0
 
     assert run_with_listener(shop, caller, work) == []
+
+
+@in_each_caller_and_control
+def test_event_that_follows_the_last_commit_of_its_object_is_not_sent(shop: Shop, caller: str) -> None:
+    def deposit_and_fail_to_withdraw(db: Session) -> None:
+        wallet = db.get_one(Wallet, 1)
+        wallet.events = ["deposited"]
+        commit_or_flush(db)
+        with suppress(LookupError), db.begin_nested():
+            vars(wallet).setdefault("events", []).append("withdrawn")
+            raise LookupError
+
+    def work(db: Session) -> None:
+        deposit_and_fail_to_withdraw(db)
+        gc.collect()
+        commit_or_flush(db)
+
+    assert run_with_listener(shop, caller, work) == [(1, "deposited")]
+
+
+@in_each_caller_and_control
+def test_events_of_one_row_keep_their_order(shop: Shop, caller: str) -> None:
+    def work(db: Session) -> None:
+        deposit(db, 10)
+        held.append(db.get_one(Wallet, 1))
+        deposit(db, 20)
+
+    held: list[Wallet] = []
+    assert run_with_listener(shop, caller, work) == [(1, 10), (1, 20)]
+
+
+@in_each_caller_and_control
+def test_dropped_object_belongs_to_the_session(shop: Shop, caller: str) -> None:
+    def expunge_all(db: Session) -> None:
+        for each in db.identity_map.values():
+            seen.append(object_session(each) is db)
+            db.expunge(each)
+
+    def work(db: Session) -> None:
+        event.listen(db, "after_commit", expunge_all)
+        db.add(order := Order(id=1))
+        order.events = ["placed"]
+        commit_or_flush(db)
+
+    seen: list[bool] = []
+    shop.run_in(caller, work)
+    assert seen == [True]

@@ -26,9 +26,10 @@ class _Row:
     def __init__(self, instance: object) -> None:
         state = instance_state(instance)
         self._mapper, self._primary_key = state.mapper, state.identity or ()
+        self.identity_key = state.identity_key
         self.original = ref(instance)
         self.stand_in: object = None  # The original if the row keeps it alive, or else its copy.
-        self.has_own_queue = False
+        self.unmapped: UnmappedAttributes | None = None  # Set once the object has had a queue of its own.
         # The columns and the relationships in each snapshot, by its number. The latter hold rows instead of objects.
         self.values: dict[int, tuple[dict[str, object], dict[str, object]]] = {}
 
@@ -81,7 +82,7 @@ class _Snapshots:
         if (row := self._by_object.get(state)) is None:
             # Continue the row of a dropped object that was loaded again, or its copy would miss the later changes.
             row = self._related.get(state.identity_key) if self._related else None
-            if row is None or row.original() is not None or row.has_own_queue:
+            if row is None or row.original() is not None or row.unmapped is not None:
                 row = _Row(instance)
             row.original = ref(instance)
             self._by_object[state] = row
@@ -191,7 +192,7 @@ class ExpiredValues:
         self._lent: dict[InstanceState[Any], set[str]] = {}
         self._wholly_expired: set[InstanceState[Any]] = set()
         # Each object that has had a queue of its own, with the number of the first snapshot that found the queue.
-        self._with_queues: list[tuple[int, _Row, UnmappedAttributes]] = []
+        self._with_queues: list[tuple[int, _Row]] = []
 
     def note_commit(self, session: Session) -> None:
         """Keeps the values that `session` is about to expire, and the events that wait on its objects."""
@@ -199,19 +200,26 @@ class ExpiredValues:
         self._first.setdefault(session.get_nested_transaction(), number)
         self._snapshots.take(instances)
         for instance in filter(has_own_queue, instances):
-            if not (row := self._snapshots.row_of(instance)).has_own_queue:
-                row.has_own_queue = True
-                self._with_queues.append((number, row, UnmappedAttributes(instance)))
+            if (row := self._snapshots.row_of(instance)).unmapped is None:
+                row.unmapped = UnmappedAttributes(instance)
+                self._with_queues.append((number, row))
+            row.unmapped.note_commit()
 
     def _add_copies_with_queues(self, session: Session) -> None:
         """Puts a copy of each dropped object with a queue into the identity map, where listeners look for events."""
-        for _, row, attributes in self._with_queues:
-            if row.original() is None:
+        for _, row in self._with_queues:
+            if row.unmapped is not None and row.original() is None:
                 # Give the copy an identity of its own, because the session may have loaded the same row again. Do not
                 # call `Session.add`, whose listeners could need a query, which is no longer possible.
                 row.stand_in = row.new_copy(identity_token=object())
-                attributes.copy_to(row.stand_in)
-                session.identity_map.add(instance_state(row.stand_in))
+                row.unmapped.copy_to(row.stand_in)
+                state = instance_state(row.stand_in)
+                state.session_id = session.hash_key
+                session.identity_map.add(state)
+                # Move the row's current object behind the copy, or a listener would end with the row's older values.
+                if row.identity_key and (current := session.identity_map.get(row.identity_key)) is not None:
+                    session.identity_map.safe_discard(instance_state(current))
+                    session.identity_map.add(instance_state(current))
 
     def note_flush(self, session: Session) -> None:
         self._snapshots.note_flush(session)
@@ -248,5 +256,5 @@ class ExpiredValues:
             del self._snapshots.taken[self._first.pop(transaction) :]
             self._next_to_lend = min(self._next_to_lend, len(self._snapshots.taken))
             while self._with_queues and self._with_queues[-1][0] >= len(self._snapshots.taken):
-                _, row, _ = self._with_queues.pop()
-                row.has_own_queue = False
+                _, row = self._with_queues.pop()
+                row.unmapped = None

@@ -1,5 +1,6 @@
 """Keeps the attributes of an object that SQLAlchemy does not map, such as an aggregate's list of unsent events."""
 
+from collections import deque
 from functools import partial
 from typing import Any
 from weakref import ref
@@ -33,10 +34,23 @@ class UnmappedAttributes:
         # Share the object's own dictionary. A copy would still have the events that the application sends itself later.
         self._values = vars(instance)
         self._on_drop = ref(instance, partial(_remove_mapped, self._values, instance_state(instance)))
+        self._committed: set[int] = set()  # The `id` of each item that was queued at the last `commit_or_flush`.
+
+    def note_commit(self) -> None:
+        self._committed = {id(item) for queue in self._queues().values() for item in queue}
 
     def copy_to(self, instance: object) -> None:
         """Call it only after the original has been dropped."""
         vars(instance).update(self._values)
+        # Leave out what was queued after the object's last commit, for example in a savepoint that has rolled back.
+        # Without oncekey, those events would have been dropped with the object.
+        for name, queue in self._queues().items():
+            committed = [item for item in queue if id(item) in self._committed]
+            if len(committed) < len(queue):
+                vars(instance)[name] = type(queue)(committed)
+
+    def _queues(self) -> dict[str, Any]:
+        return {name: value for name, value in self._values.items() if type(value) in (list, set, deque)}
 
 
 def _remove_mapped(values: dict[str, object], state: InstanceState[Any], _: object) -> None:
