@@ -5,11 +5,12 @@ from functools import partial
 from typing import Any
 from weakref import ref
 
-from sqlalchemy import inspect
 from sqlalchemy.orm import InstanceState
 from sqlalchemy.orm.attributes import instance_state
 
 from oncekey._drivers.sqlalchemy.queues import queue_length
+
+_EVENT_QUEUES = (list, set, deque)
 
 
 def has_own_queue(instance: object) -> bool:
@@ -18,13 +19,15 @@ def has_own_queue(instance: object) -> bool:
     A collection of ORM objects does not count. Keeping it would keep those in the session, with their old values.
     """
     mapped = instance_state(instance).manager
-    unmapped = (value for name, value in vars(instance).items() if name not in mapped)
-    return any(queue_length(value) and not _holds_objects(value) for value in unmapped)
+    for name, value in vars(instance).items():
+        if name not in mapped and queue_length(value) and not _holds_objects(value):
+            return True
+    return False
 
 
 def _holds_objects(collection: Any) -> bool:
     first = next(iter(collection.values() if isinstance(collection, dict) else collection))
-    return isinstance(inspect(first, raiseerr=False), InstanceState)
+    return hasattr(type(first), "__mapper__")
 
 
 class UnmappedAttributes:
@@ -37,20 +40,18 @@ class UnmappedAttributes:
         self._committed: set[int] = set()  # The `id` of each item that was queued at the last `commit_or_flush`.
 
     def note_commit(self) -> None:
-        self._committed = {id(item) for queue in self._queues().values() for item in queue}
+        self._committed = {
+            id(item) for value in self._values.values() if type(value) in _EVENT_QUEUES for item in value
+        }
 
     def copy_to(self, instance: object) -> None:
         """Call it only after the original has been dropped."""
         vars(instance).update(self._values)
         # Leave out what was queued after the object's last commit, for example in a savepoint that has rolled back.
         # Without oncekey, those events would have been dropped with the object.
-        for name, queue in self._queues().items():
-            committed = [item for item in queue if id(item) in self._committed]
-            if len(committed) < len(queue):
-                vars(instance)[name] = type(queue)(committed)
-
-    def _queues(self) -> dict[str, Any]:
-        return {name: value for name, value in self._values.items() if type(value) in (list, set, deque)}
+        for name, value in self._values.items():
+            if type(value) in _EVENT_QUEUES and not self._committed.issuperset(map(id, value)):
+                vars(instance)[name] = type(value)(item for item in value if id(item) in self._committed)
 
 
 def _remove_mapped(values: dict[str, object], state: InstanceState[Any], _: object) -> None:
