@@ -254,6 +254,15 @@ def test_payment_that_waits_for_its_customer_ends_with_the_webhook(
     assert intent["status"] == ("succeeded" if succeeds else "canceled")
 
 
+def test_task_declines_a_failed_payment_whose_webhook_was_lost(purchase: Purchase) -> None:
+    purchase.card = WAITING_CARD
+    purchase.post()
+    url = f"{purchase.provider.url}/settle/{purchase.intents()[0]['id']}"
+    httpx.post(url, params={"succeeds": False}, timeout=TIMEOUT, trust_env=False).raise_for_status()
+    purchase.run_task()
+    assert (purchase.outcome()[0], purchase.effects()) == ("refused", DECLINED)
+
+
 def test_outdated_failure_does_not_decline_a_paid_payment(purchase: Purchase) -> None:
     purchase.lose_response()
     assert (purchase.deliver(FAILED, purchase.intents()[0]), purchase.effects()) == (204, PAID)

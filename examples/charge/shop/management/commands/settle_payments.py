@@ -12,6 +12,7 @@ logger = logging.getLogger(__name__)
 
 # After this long, the last call has ended, and Stripe's search can find its intent.
 CLOSE_AFTER = SEND_FOR + timedelta(hours=1)
+FINAL_STATUSES = ("succeeded", "canceled", "requires_payment_method")  # The last one follows a failed attempt to pay.
 
 
 class Command(BaseCommand):
@@ -26,9 +27,9 @@ class Command(BaseCommand):
 
 
 def reconcile(payment: Payment) -> None:
-    """Places the order if the card was charged. Otherwise it declines the payment, once no retry can charge it."""
+    """Settles a payment that has succeeded or failed at Stripe. It declines any other once no retry can charge it."""
     is_abandoned = timezone.now() > payment.created_at + CLOSE_AFTER
     # Search by our own ID, because the response with the intent's ID may have been lost.
     intents = stripe_client.v1.payment_intents.search({"query": f"metadata['payment_id']:'{payment.id}'"}).data
-    if is_abandoned or any(intent.status == "succeeded" for intent in intents):
+    if is_abandoned or any(intent.status in FINAL_STATUSES for intent in intents):
         close(payment.id, intents)
