@@ -16,12 +16,13 @@ const CONFIG: &str = "share/oncekey/oncekey.toml";
 const MAN_PAGES: &str = "share/man/man1";
 
 /// Files from the workspace, and their paths in the archive.
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 6] = [
     ("deploy/systemd/oncekey.service", UNIT),
     ("deploy/systemd/sysusers.conf", "lib/sysusers.d/oncekey.conf"),
     ("deploy/systemd/oncekey.toml", CONFIG),
     (CONFIG_SCHEMA, "share/oncekey/oncekey.schema.json"),
     ("CHANGELOG.md", "share/doc/oncekey/CHANGELOG.md"),
+    ("UPGRADING.md", "share/doc/oncekey/UPGRADING.md"),
 ];
 
 /// Each shell, and the path from which it loads completions.
